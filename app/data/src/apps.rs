@@ -28,7 +28,7 @@ pub enum AppStatus {
     Delayed,
     /// Instances are waiting for a matching offer.
     Waiting,
-    /// No instances are running or scheduled.
+    /// No instance runs, although one should. The console calls this Down.
     #[default]
     Unscheduled,
 }

@@ -213,6 +213,10 @@ pub struct Fates {
 pub enum PartFate {
     AppStops,
     JobGoes,
+    /// It is part of its app's definition.
+    DomainGoes,
+    /// It has been added to its app, and waits for another of that id.
+    DomainStays,
     /// It can be given back during its days of grace.
     VolumeGoes,
     /// It is named, and nobody has asked for its deletion.

@@ -53,7 +53,7 @@ pub use notice::{NoData, Skeleton, StaleNotice, log_warning};
 pub use preferences::{LangToggle, ThemeToggle};
 pub use refused::RefusedPage;
 pub use status::{Health, Status, TaskStatus, Tone, tone_of_task};
-pub use time::{TimeAgo, Times, exact_and_ago, zone, zone_or_utc};
+pub use time::{TimeAgo, Times, exact_and_ago, zone, zone_name, zone_or_utc};
 pub use title::PageTitle;
 pub use toast::{ToastHost, Toasts};
 pub use usage::{Measure, Traffic, UsePanel, spark, use_cell, use_head};

@@ -54,6 +54,9 @@ pub fn reason(lang: Lang, state: State, obstacle: Option<&str>) -> Option<String
             "NoDockerEngine" => {
                 say!(lang, "No agent has a Docker engine", "没有节点装有 Docker 引擎")
             }
+            "NoCorrespondingReservationFound" => {
+                say!(lang, "It waits for the machine with its data", "正在等待其数据所在的机器")
+            }
             "DependencyWakes" => {
                 say!(lang, "A service that it depends on is not up yet", "它依赖的服务尚未就绪")
             }
@@ -76,4 +79,16 @@ pub fn when(lang: Lang, job: &Job) -> String {
     } else {
         say!(lang, "On demand", "按需运行")
     }
+}
+
+/// The same with the zone of its times, for a page whose other times are the reader's.
+pub fn when_and_where(lang: Lang, job: &Job) -> String {
+    let zones = job
+        .schedules
+        .iter()
+        .filter(|it| it.cron.is_some())
+        .map(|it| it.timezone.as_deref().unwrap_or("UTC"));
+    let (when, zones) =
+        (when(lang, job), Vec::from_iter(std::collections::BTreeSet::from_iter(zones)).join(", "));
+    if zones.is_empty() { when } else { say!(lang, "{when} ({zones})", "{when}（{zones}）") }
 }

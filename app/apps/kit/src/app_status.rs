@@ -10,9 +10,9 @@ pub fn tone_of_app(status: AppStatus) -> Tone {
     match status {
         AppStatus::Running => Tone::INFO,
         AppStatus::Deploying => Tone::WARN,
-        AppStatus::Suspended | AppStatus::Ended | AppStatus::Unscheduled => Tone::NEUTRAL,
+        AppStatus::Suspended | AppStatus::Ended => Tone::NEUTRAL,
         AppStatus::Asleep => Tone { icon: "moon", ..Tone::NEUTRAL },
-        AppStatus::Delayed => Tone::DANGER,
+        AppStatus::Delayed | AppStatus::Unscheduled => Tone::DANGER,
         AppStatus::Waiting => Tone { icon: "clock", ..Tone::WARN },
     }
 }
@@ -28,6 +28,6 @@ pub fn app_status_label(status: AppStatus) -> &'static str {
         AppStatus::Ended => words.has_ended,
         AppStatus::Delayed => words.delayed,
         AppStatus::Waiting => words.waiting,
-        AppStatus::Unscheduled => words.unscheduled,
+        AppStatus::Unscheduled => words.down,
     }
 }

@@ -50,6 +50,7 @@ words! {
         has_ended: "Ended", "已结束";
         delayed: "Delayed", "等待重试";
         waiting: "Waiting", "等待资源";
+        down: "Down", "已中断";
         unscheduled: "Unscheduled", "未调度";
         healthy: "Healthy", "健康";
         unhealthy: "Unhealthy", "不健康";

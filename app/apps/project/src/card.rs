@@ -126,7 +126,7 @@ fn about(project: Project, lang: Lang, member: &Member) -> String {
         MemberKind::Job { job, before } if job.schedules.is_empty() && !before.is_empty() => {
             say::before(lang, &Vec::from_iter(before.iter().map(|it| project.name_of(it))))
         }
-        MemberKind::Job { job, .. } => wording::jobs::when(lang, job),
+        MemberKind::Job { job, .. } => wording::jobs::when_and_where(lang, job),
     }
 }
 

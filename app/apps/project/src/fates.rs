@@ -1,4 +1,4 @@
-//! The part of the dialog Destroy Group that says what happens to each app, job, volume and secret.
+//! The part of the dialog Destroy Group that says what happens to each app, job, domain, volume and secret.
 
 use console_data::project::{Fates, PartFate};
 use kit::boot::Boot;
@@ -40,6 +40,8 @@ pub fn fates(group: String, down: RwSignal<Down>, attempts: Signal<usize>) -> An
             let (icon, goes) = match fate {
                 PartFate::AppStops => ("app", true),
                 PartFate::JobGoes => ("clock", true),
+                PartFate::DomainGoes => ("globe", true),
+                PartFate::DomainStays => ("globe", false),
                 PartFate::VolumeGoes => ("volume", true),
                 PartFate::VolumeStays | PartFate::VolumeIsShared => ("volume", false),
                 PartFate::SecretGoes => ("role", true),

@@ -225,6 +225,12 @@ pub(crate) fn fate(lang: Lang, fate: PartFate, keep_ms: u64) -> String {
             "Jobs: removed, with their schedules and runs.",
             "作业：连同其计划和运行一并移除。"
         ),
+        PartFate::DomainGoes => say!(lang, "Domains: removed.", "域名：移除。"),
+        PartFate::DomainStays => say!(
+            lang,
+            "Domains: stay with their settings, and answer nothing until you deploy again or remove them.",
+            "域名：连同其设置一并保留，在重新部署或移除之前不会响应。"
+        ),
         PartFate::VolumeGoes => {
             say!(lang, "Volumes: kept for {time}, then deleted.", "卷：保留 {time}后删除。")
         }

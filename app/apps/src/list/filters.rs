@@ -41,6 +41,7 @@ pub(super) fn StatusChips(live: Live<AppList>) -> impl IntoView {
 /// attention come first.
 fn chips_of(states: &[StateCount], selected: &[AppStatus]) -> Vec<(AppStatus, u64)> {
     let order = [
+        AppStatus::Unscheduled,
         AppStatus::Waiting,
         AppStatus::Delayed,
         AppStatus::Deploying,
@@ -48,7 +49,6 @@ fn chips_of(states: &[StateCount], selected: &[AppStatus]) -> Vec<(AppStatus, u6
         AppStatus::Asleep,
         AppStatus::Suspended,
         AppStatus::Ended,
-        AppStatus::Unscheduled,
     ];
     let counted = order.into_iter().map(|status| (status, count_of(states, status.name())));
     counted.filter(|(status, count)| *count > 0 || selected.contains(status)).collect()
@@ -62,8 +62,7 @@ pub(super) fn Facets(live: Live<AppList>) -> impl IntoView {
     let href = |query: AppsQuery| list_url(&query);
     let states = live.pick(|list| list.page.states.clone());
     let healths = live.pick(|list| list.health.clone());
-    let statuses = AppStatus::ALL.into_iter().filter(|status| *status != AppStatus::Unscheduled);
-    let statuses = statuses.map(|status| {
+    let statuses = AppStatus::ALL.into_iter().map(|status| {
         view! {
             <Facet
                 href=Signal::derive(move || href(query.get().toggled_status(status)))

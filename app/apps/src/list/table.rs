@@ -211,11 +211,7 @@ fn group_statuses(row: &GroupRow) -> Vec<(Tone, String, String)> {
     let is_calm = |status| {
         matches!(
             status,
-            AppStatus::Running
-                | AppStatus::Suspended
-                | AppStatus::Asleep
-                | AppStatus::Ended
-                | AppStatus::Unscheduled
+            AppStatus::Running | AppStatus::Suspended | AppStatus::Asleep | AppStatus::Ended
         )
     };
     let of = |&(status, count): &(AppStatus, u64)| {

@@ -78,6 +78,19 @@ pub fn zone_or_utc() -> Memo<Zone> {
     Memo::new(move |_| minutes.get().and_then(Zone::east).unwrap_or_default())
 }
 
+/// The name of the user's time zone, such as `Asia/Shanghai`. Only the browser knows it.
+pub fn zone_name() -> Signal<Option<String>> {
+    let name = RwSignal::new(None);
+    #[cfg(feature = "hydrate")]
+    Effect::new(move |_| {
+        let options = js_sys::Intl::DateTimeFormat::default().resolved_options();
+        name.set(
+            js_sys::Reflect::get(&options, &"timeZone".into()).ok().and_then(|it| it.as_string()),
+        );
+    });
+    name.into()
+}
+
 /// The exact time in the user's time zone.
 #[cfg(feature = "hydrate")]
 fn exact_time(at: u64) -> String {

@@ -2,8 +2,10 @@
 
 use app_definition::{Form, List, Place};
 use kit::boot::Boot;
+use kit::components::zone_name;
 use leptos::prelude::*;
 use wire::jobs::Schedule;
+use wording::say;
 use wording::schedules::{doubt, doubt_of_zone, upcoming, words};
 
 /// Columns of a row.
@@ -41,9 +43,21 @@ pub(super) fn outlook(form: RwSignal<Form>, key: u32) -> AnyView {
         });
     });
     let line = move |at: usize| move || lines.with(|it| it[at].clone());
+    let own_zone = zone_name();
+    let offer = move || {
+        let zone = own_zone.get().filter(|it| {
+            it != "UTC" && asked.with(|[cron, zone]| !cron.is_empty() && zone.is_empty())
+        })?;
+        let label = say!(lang, "Use your time zone, {zone}", "使用你的时区 {zone}");
+        let choose =
+            move |_| form.write().put(Place::Cell(List::Schedules, key, TIME_ZONE), zone.clone());
+        Some(
+            view! { <button type="button" class="btn sm" data-testid="use-zone" on:click=choose>{label}</button> },
+        )
+    };
     view! {
         <div class="field outlook" style="--c:12" aria-live="polite" data-testid="job-outlook">
-            <strong>{line(0)}</strong><span class="help">{line(1)}</span><span class="help wrong">{line(2)}</span>
+            <strong>{line(0)}</strong><span class="help">{line(1)}</span><span class="help wrong">{line(2)}</span>{offer}
         </div>
     }
     .into_any()

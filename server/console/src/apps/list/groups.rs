@@ -9,16 +9,12 @@ use model::PathId;
 use super::{Entry, below, sum};
 
 /// Application statuses that are shown as a warning on the enclosing group, most urgent first.
-const ALARMS: [AppStatus; 3] = [AppStatus::Delayed, AppStatus::Waiting, AppStatus::Deploying];
+const ALARMS: [AppStatus; 4] =
+    [AppStatus::Unscheduled, AppStatus::Delayed, AppStatus::Waiting, AppStatus::Deploying];
 
 /// The other statuses.
-const CALM: [AppStatus; 5] = [
-    AppStatus::Running,
-    AppStatus::Asleep,
-    AppStatus::Suspended,
-    AppStatus::Ended,
-    AppStatus::Unscheduled,
-];
+const CALM: [AppStatus; 4] =
+    [AppStatus::Running, AppStatus::Asleep, AppStatus::Suspended, AppStatus::Ended];
 
 /// The group `id`, if it exists. `entries` are the applications below it.
 pub(super) fn folder(tree: &Tree, id: &PathId, entries: &[Entry<'_>]) -> Option<GroupRow> {

@@ -7,7 +7,7 @@ use kit::backend::ConsoleError;
 use marathon_core::command::GroupChange;
 use marathon_core::render;
 use marathon_core::secret::SecretPath;
-use model::VolumePath;
+use model::{AppId, VolumePath};
 
 use crate::apps::AppsConsole;
 
@@ -47,8 +47,17 @@ impl AppsConsole {
         let apps = plan.apps.iter().map(|it| (PartFate::AppStops, it.id.clone()));
         let jobs = plan.jobs.iter().map(|it| (PartFate::JobGoes, it.id.clone()));
         let deleted = plan.volumes.iter().map(|it| (PartFate::VolumeGoes, it.clone()));
+        let domains = plan.apps.iter().filter_map(|it| AppId::parse(&it.id).ok()).flat_map(|app| {
+            let added = state.added_domains(&app);
+            state.domains_of(&app).into_iter().map(move |it| {
+                let stays = added.iter().any(|added| added.name.to_string() == it.name);
+                (if stays { PartFate::DomainStays } else { PartFate::DomainGoes }, it.name)
+            })
+        });
         let mut parts = BTreeMap::<_, Vec<_>>::new();
-        for (fate, name) in apps.chain(jobs).chain(deleted).chain(volumes).chain(secrets) {
+        for (fate, name) in
+            apps.chain(jobs).chain(domains).chain(deleted).chain(volumes).chain(secrets)
+        {
             parts.entry(fate).or_default().push(name);
         }
         let keep = self.observer.marathon.settings().keep_volumes_for;

@@ -365,6 +365,7 @@ async fn secrets_stay_while_a_volume_of_the_group_does() {
         json!([
             ["app_stops", ["/shop/cache", "/shop/db", "/shop/web"]],
             ["job_goes", ["/shop/migrate"]],
+            ["domain_goes", ["shop.test"]],
             ["volume_stays", ["/shop/data"]],
             ["secret_stays_with_data", ["/shop/db-password", "/shop/web.database-url"]]
         ])
