@@ -59,7 +59,8 @@ pub fn main(embedded: Embedded) -> ExitCode {
         Err(stop) => return finish(stop),
     };
     let library = (!embedded.libmesos.is_empty()).then_some(JavaLibrary(embedded.libmesos));
-    let matches = flags::grouped(cli::flags::with_examples(Cli::command())).get_matches_from(args);
+    let program = cli::flags::with_both_spellings(cli::flags::with_examples(Cli::command()));
+    let matches = flags::grouped(program).get_matches_from(args);
     let service = match Cli::from_arg_matches(&matches).unwrap_or_else(|it| it.exit()).command {
         Command::Master(args) => {
             flags::master(&Sources::of_process(args.words)).map(Service::Master)
@@ -98,11 +99,19 @@ pub fn main(embedded: Embedded) -> ExitCode {
     }
 }
 
-/// Commands of Docker Compose, and what they are called here.
-const HABITS: [(&str, &str); 4] = [
+/// Commands of Docker Compose and its like, and what they are called here.
+const HABITS: [(&str, &str); 12] = [
     ("up", "deploy"),
     ("ps", "app list"),
-    ("restart", "app restart APP"),
+    ("restart", "app restart"),
+    ("stop", "app stop"),
+    ("start", "app start"),
+    ("rollback", "app rollback"),
+    ("events", "app history"),
+    ("env", "app get APP"),
+    ("node", "agents list"),
+    ("whoami", "context"),
+    ("logout", "context remove NAME"),
     ("scale", "app scale APP N"),
 ];
 

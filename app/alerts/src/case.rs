@@ -210,7 +210,8 @@ mod tests {
         };
         crash.sent = vec![sent("Shop", NOW, true), sent("On call", NOW - HOUR / 2, false)];
         let mut lost = alert(NOW - HOUR + 9_000, None);
-        lost.concern.subject = Subject::Agent { id: "S1".to_owned(), host: "node-2".to_owned() };
+        lost.concern.subject =
+            Subject::Agent { id: "S1".to_owned(), host: "node-2".to_owned(), name: None };
         lost.concern.cause = Cause::AgentLost { tasks: 1, apps: Vec::new() };
         let titles =
             Vec::from_iter(steps(CLOCK(), &crash, Some(&lost)).into_iter().map(|it| it.title));

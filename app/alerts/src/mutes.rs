@@ -150,7 +150,8 @@ mod tests {
         let of_app = Alert { effects: vec![effect], ..crash };
         assert_eq!(offered(&deployer, Some(&of_app)), "");
         let mut lost = of_app;
-        lost.concern.subject = Subject::Agent { id: "S1".to_owned(), host: "n".to_owned() };
+        lost.concern.subject =
+            Subject::Agent { id: "S1".to_owned(), host: "n".to_owned(), name: None };
         assert_eq!(offered(&Role::Operator, Some(&lost)), "alert:7 host:n app:/");
     }
 }

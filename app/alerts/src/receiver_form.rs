@@ -201,7 +201,8 @@ fn answer(draft: Draft) -> Option<AnyView> {
 
 fn inputs(draft: Draft) -> Vec<AnyView> {
     let (words, lang, fields) = (AlertWords::here(), Boot::here().lang, draft.fields);
-    let mut all = Vec::from(["existing", "has_secret", "has_ca", "has_headers"].map(|it| fields.hidden(it)));
+    let mut all =
+        Vec::from(["existing", "has_secret", "has_ca", "has_headers"].map(|it| fields.hidden(it)));
     let is_new = !draft.has("existing");
     all.push(match is_new {
         true => fields.text("name", words.name, words.name_hint),
@@ -217,7 +218,8 @@ fn inputs(draft: Draft) -> Vec<AnyView> {
     let securities = [("", words.by_port), ("tls", "TLS"), ("none", words.plain)];
     let severities =
         [("critical", words.critical), ("warning", words.warning), ("notice", words.notice)];
-    let [has_secret, has_ca, has_headers] = ["has_secret", "has_ca", "has_headers"].map(|it| draft.has(it));
+    let [has_secret, has_ca, has_headers] =
+        ["has_secret", "has_ca", "has_headers"].map(|it| draft.has(it));
     all.extend([
         fields.select("kind", words.kind, &kinds),
         view! { <p class="muted" data-field="beat">{words.heartbeat}</p> }.into_any(),

@@ -16,6 +16,9 @@ pub struct ListedAgent {
     pub id: String,
     /// Empty if the agent has been marked as gone.
     pub machine: MachineId,
+    /// What its machine calls itself, if that has joined.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
     pub state: AgentState,
     pub connected: bool,
     /// Whether it has been away for so long that its machine seems lost, or the master has declared it unreachable.

@@ -211,8 +211,18 @@ impl Kind {
     /// Whether it can have a key, a token or a password beside its address.
     pub fn takes_secret(self) -> bool {
         match self {
-            Self::Webhook | Self::Mail | Self::DingTalk | Self::Feishu | Self::Ntfy | Self::Gotify => true,
-            Self::Slack | Self::WeCom | Self::Discord | Self::Telegram | Self::Teams | Self::Heartbeat => false,
+            Self::Webhook
+            | Self::Mail
+            | Self::DingTalk
+            | Self::Feishu
+            | Self::Ntfy
+            | Self::Gotify => true,
+            Self::Slack
+            | Self::WeCom
+            | Self::Discord
+            | Self::Telegram
+            | Self::Teams
+            | Self::Heartbeat => false,
         }
     }
 }
@@ -261,7 +271,7 @@ pub struct Receiver {
     /// Whether it has a certificate of its own to trust.
     pub has_ca: bool,
     /// The names of its further headers.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub headers: Vec<String>,
     /// The sender of mail.
     pub from: Option<String>,

@@ -92,6 +92,9 @@ pub enum Subject {
         id: String,
         /// Its host name.
         host: String,
+        /// What its machine calls itself, if that has joined.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        name: Option<String>,
     },
     /// An app.
     App {
@@ -173,6 +176,11 @@ pub enum Cause {
     EndedWithZero,
     /// The registry does not have the image, or does not admit to having it.
     ImageNotFound {
+        /// The image.
+        image: String,
+    },
+    /// The registry refuses the agents for too many pulls.
+    PullLimited {
         /// The image.
         image: String,
     },

@@ -16,7 +16,27 @@ pub fn is_meant(text: &str) -> bool {
                 .is_some_and(|it| it.trim_matches([' ', '\t', '{', '"', '\'']) == key)
         })
     };
-    run_arguments(text).is_some() || ((has("services") || has("include")) && !has("id"))
+    let has_jobs = has("jobs") && text.contains("triggers:");
+    run_arguments(text).is_some() || ((has("services") || has("include") || has_jobs) && !has("id"))
+}
+
+/// What copying from a web page leaves in YAML. A parser notices it only later, if at all.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Damage {
+    /// A line of three backticks.
+    CodeFence,
+    /// In the indentation, or after a key.
+    NoBreakSpace,
+}
+
+/// The first, with the number of its line.
+pub fn damage(text: &str) -> Option<(Damage, usize)> {
+    text.lines().zip(1..).find_map(|(line, number)| {
+        let has_space =
+            line.contains(":\u{a0}") || line.trim_start_matches([' ', '-']).starts_with('\u{a0}');
+        let fence = line.starts_with("```").then_some(Damage::CodeFence);
+        Some((fence.or(has_space.then_some(Damage::NoBreakSpace))?, number))
+    })
 }
 
 /// What follows `docker run`, as it is copied from a guide.

@@ -22,6 +22,9 @@ pub struct Listing {
     pub items: Vec<Item>,
     /// The data that keeps apps on their machines.
     pub ties: Vec<Tie>,
+    /// What the agents with an engine run, such as `linux/amd64`.
+    #[serde(default)]
+    pub platforms: Vec<String>,
 }
 
 /// An image, or a tree of files.

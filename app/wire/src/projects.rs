@@ -75,6 +75,27 @@ pub struct Posted {
     pub snapshots: BTreeMap<String, SnapshotChoice>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<Source>,
+    /// Whether the apps and jobs that are missing here stay as they are.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub partial: bool,
+}
+
+/// The parameter `action` of a POST, which acts on all apps at and below an id in the order of their dependencies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Action {
+    /// Suspends them.
+    Stop,
+    /// Gives the suspended ones the numbers of instances that they had.
+    Start,
+    Restart,
+}
+
+impl Action {
+    pub const ALL: [Self; 3] = [Self::Stop, Self::Start, Self::Restart];
+
+    pub fn name(self) -> &'static str {
+        ["stop", "start", "restart"][self as usize]
+    }
 }
 
 /// Whether a volume gets snapshots without a request.

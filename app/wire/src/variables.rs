@@ -41,28 +41,39 @@ pub fn assignments(text: &str, is_raw: bool) -> Result<Vec<Assignment>, usize> {
     Ok(all)
 }
 
-/// The value that begins with `first`, with `$$` for each literal `$`. `None` if its quote is never closed.
-fn unquoted<'a>(first: &'a str, more: impl Iterator<Item = &'a str>) -> Option<String> {
-    let mut rest =
-        first.trim_start().chars().chain(more.flat_map(|it| "\n".chars().chain(it.chars())));
-    if !first.trim_start().starts_with(['"', '\'']) {
+/// The value that begins with `first`, with `$$` for each literal `$`. `None` if its quote is never closed, or if more than a
+/// comment follows that.
+fn unquoted<'a>(first: &'a str, mut more: impl Iterator<Item = &'a str>) -> Option<String> {
+    let mut rest = first.trim_start().chars();
+    let Some(quote) = rest.next().filter(|it| matches!(it, '"' | '\'')) else {
         return Some(first.split(" #").next()?.trim().to_owned());
-    }
-    let (quote, mut value) = (rest.next()?, String::new());
+    };
+    let mut value = String::new();
     loop {
-        match rest.next()? {
-            end if end == quote => return Some(value),
-            '$' if quote == '\'' => value += "$$",
-            '\\' => match (quote, rest.next()?) {
-                ('"', 'n') => value.push('\n'),
-                ('"', 'r') => value.push('\r'),
-                ('"', 't') => value.push('\t'),
-                ('"', '$') => value += "$$",
-                (_, '$') => value += "\\$$",
-                ('"', escaped @ ('"' | '\\')) | ('\'', escaped @ '\'') => value.push(escaped),
-                (_, other) => value.extend(['\\', other]),
+        match rest.next() {
+            None => {
+                value.push('\n');
+                rest = more.next()?.chars();
+            }
+            Some(end) if end == quote => {
+                return rest
+                    .find(|it| !it.is_whitespace())
+                    .is_none_or(|it| it == '#')
+                    .then_some(value);
+            }
+            Some('$') if quote == '\'' => value += "$$",
+            Some('\\') => match (quote, rest.next()) {
+                ('"', Some('n')) => value.push('\n'),
+                ('"', Some('r')) => value.push('\r'),
+                ('"', Some('t')) => value.push('\t'),
+                ('"', Some('$')) => value += "$$",
+                (_, Some('$')) => value += "\\$$",
+                ('"', Some(escaped @ ('"' | '\\'))) | ('\'', Some(escaped @ '\'')) => {
+                    value.push(escaped)
+                }
+                (_, other) => value.extend(['\\'].into_iter().chain(other)),
             },
-            other => value.push(other),
+            Some(other) => value.push(other),
         }
     }
 }
@@ -132,5 +143,6 @@ fn closing_brace(text: &str) -> Option<usize> {
             _ => depth += 1,
         }
     }
-    None
+    // As in Compose, a default may have a brace that it does not close.
+    text.find('}')
 }

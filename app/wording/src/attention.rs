@@ -72,6 +72,9 @@ pub fn subject(lang: Lang, subject: &Subject) -> String {
     match subject {
         Subject::App { id, .. } => id.clone(),
         Subject::Job { id } => say!(lang, "Job {id}", "作业 {id}"),
+        Subject::Agent { host, name: Some(name), .. } => {
+            say!(lang, "Agent {name} ({host})", "节点 {name}（{host}）")
+        }
         Subject::Agent { host, .. } => say!(lang, "Agent {host}", "节点 {host}"),
         Subject::Master { host, .. } => say!(lang, "Master {host}", "主节点 {host}"),
         Subject::Balancer { name } => say!(lang, "Balancer {name}", "负载均衡器 {name}"),
@@ -104,6 +107,11 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         Cause::ImageNotFound { image } => {
             say!(lang, "cannot find its image {image}", "找不到镜像 {image}")
         }
+        Cause::PullLimited { image } => say!(
+            lang,
+            "cannot pull its image {image}, since the registry's rate limit is reached",
+            "无法拉取镜像 {image}，已达到镜像仓库的速率限制"
+        ),
         Cause::PullFailed { image } => {
             say!(lang, "cannot pull its image {image}", "无法拉取镜像 {image}")
         }
@@ -244,6 +252,9 @@ pub fn brief(lang: Lang, cause: &Cause) -> String {
         Cause::EndedWithZero => say!(lang, "Ended with status 0", "以状态码 0 结束"),
         Cause::ImageNotFound { image } => {
             say!(lang, "Image not found: {image}", "找不到镜像：{image}")
+        }
+        Cause::PullLimited { image } => {
+            say!(lang, "Rate limit reached: {image}", "已达速率限制：{image}")
         }
         Cause::PullFailed { image } => say!(lang, "Pull failed: {image}", "拉取镜像失败：{image}"),
         Cause::FetchFailed { uri } => say!(lang, "Fetch failed: {uri}", "下载失败：{uri}"),

@@ -54,17 +54,33 @@ pub fn upcoming(lang: Lang, times: &[String]) -> String {
     }
 }
 
+/// Lines with seconds nearly always begin with 0 or a step, so any other has a field too many at its end.
+fn six_fields(lang: Lang, line: &str) -> String {
+    let fields = Vec::from_iter(line.split_whitespace());
+    let [without_last, without_first] =
+        [0, 1].map(|from| fields.iter().skip(from).take(5).copied().collect::<Vec<_>>().join(" "));
+    if fields.first().is_some_and(|it| *it == "0" || it.contains('/')) {
+        say!(
+            lang,
+            "The first field is the minute, and the sixth is the year. If the first means seconds, write {without_first}, and otherwise {without_last}.",
+            "第一个字段是分钟，第六个是年份。如果第一个字段指秒，请写成 {without_first}，否则写成 {without_last}。"
+        )
+    } else {
+        say!(
+            lang,
+            "The first field is the minute, and the sixth is the year. If you mean every year, write {without_last}.",
+            "第一个字段是分钟，第六个是年份。如果指每一年，请写成 {without_last}。"
+        )
+    }
+}
+
 /// Why a valid cron line may not mean what its author thinks.
 pub fn doubt(lang: Lang, line: &str) -> Option<String> {
     let it = Fields::of(line)?;
     let uneven = |field, whole: u8| step(field).filter(|it| !whole.is_multiple_of(*it));
     let weekday = it.weekday;
     Some(if it.year.is_some_and(|year| year.parse().map_or(year == "*", |it: u16| it < 8)) {
-        say!(
-            lang,
-            "The first field is the minute, and the sixth is the year. If the first means seconds, leave it out.",
-            "第一个字段是分钟，第六个是年份。如果第一个字段指秒，请将其删去。"
-        )
+        six_fields(lang, line)
     } else if it.days() == Days::Either {
         say!(
             lang,

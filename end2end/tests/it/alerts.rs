@@ -27,8 +27,13 @@ impl Receivers {
     async fn start(cluster: &Cluster) -> Result<Self> {
         let (folder, address) = (tempfile::tempdir()?, cluster.network().address(200).to_string());
         // As people make it: marked as an authority, and without the server's address.
-        let request = "req -x509 -newkey rsa:2048 -nodes -keyout key -out certificate -subj /CN=mail";
-        let made = Command::new("openssl").args(request.split(' ')).current_dir(folder.path()).output().await?;
+        let request =
+            "req -x509 -newkey rsa:2048 -nodes -keyout key -out certificate -subj /CN=mail";
+        let made = Command::new("openssl")
+            .args(request.split(' '))
+            .current_dir(folder.path())
+            .output()
+            .await?;
         ensure!(made.status.success(), "{made:?}");
         std::fs::write(folder.path().join("secret"), "open#sesame\r\n")?;
         let mut python = Command::new("/usr/bin/python3");
@@ -130,7 +135,10 @@ impl Operator<'_> {
         // The rest of the night shows that the colleague who has left costs the other nothing.
         self.run("alert receiver set mail --to gone@example.test,ops@example.test").await?;
         let (status, text) = self.attempt("alert receiver test mail").await?;
-        ensure!(status == Some(1) && text.contains("in part: gone@example.test is refused"), "{text}");
+        ensure!(
+            status == Some(1) && text.contains("in part: gone@example.test is refused"),
+            "{text}"
+        );
         Ok(())
     }
 

@@ -59,7 +59,7 @@ async fn deploy_and_logs_outlive_their_master(shell: &Shell, cluster: &Cluster) 
     let check = "healthChecks: [{protocol: COMMAND, command: {value: test -e $HOME/go}, intervalSeconds: 2, timeoutSeconds: 1, delaySeconds: 0}]";
     shell.run(&format!("sed -i s/one/four/ web.yaml; echo \"{check}\" >> web.yaml")).await?;
     shell.open("first", "ekiden deploy web.yaml").await?;
-    shell.shows("first", r"\d s  /shop/web: 2 of 1 running").await?;
+    shell.shows("first", r"\d s  /shop/web: 1 of 1 running, .*1 to (replace|stop)").await?;
     shell.tmux("send-keys -t first: C-c").await?;
     shell.shows("first", r"The deployment goes on.*\s+status 130").await?;
 

@@ -4,6 +4,7 @@
 mod adding;
 mod closed;
 mod comparison;
+mod compose_reading;
 mod compose_tutorial;
 mod databases;
 mod disaster;

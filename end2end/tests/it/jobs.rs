@@ -73,7 +73,7 @@ async fn migrate(shell: &Shell) -> Result<()> {
         ("ekiden job get shop/migrate | ekiden deploy -", "/shop/migrate is unchanged"),
         ("ekiden job run shop/migrate", "run #2 of /shop/migrate succeeded"),
         (
-            "sed s/migrate]/migrat]/ shop.yaml | ekiden deploy --dry-run -",
+            "! sed s/migrate]/migrat]/ shop.yaml | ekiden deploy --dry-run -",
             "depends on /shop/migrat,",
         ),
         (

@@ -6,7 +6,7 @@ mod bytes;
 mod causes;
 mod changes;
 pub(crate) mod completion;
-mod compose;
+pub(crate) mod compose;
 pub(crate) mod content;
 pub(crate) mod cp;
 mod data;
@@ -25,6 +25,7 @@ pub(crate) mod port_forward;
 pub(crate) mod project;
 pub(crate) mod reads;
 mod release;
+mod report;
 mod scaling;
 mod session;
 mod tables;
@@ -32,6 +33,7 @@ mod wait;
 
 use anyhow::Result;
 use model::PathId;
+use wire::projects::Action;
 
 pub(crate) use self::api::{Api, overview};
 pub(crate) use self::wait::Interrupted;
@@ -65,11 +67,13 @@ impl Kind {
 pub(crate) async fn run(api: &Api, command: AppCommand) -> Result<()> {
     match command {
         AppCommand::List { id, quiet, format } => reads::list(api, &id, quiet, format).await,
-        AppCommand::Status(it) => reads::status(api, &it.of.id, it.format).await,
-        AppCommand::Get(it) => reads::get(api, &it.of.id).await,
-        AppCommand::History(it) => reads::history(api, &it.of.id, it.format).await,
+        AppCommand::Status(it) => reads::status(api, &it.of.id()?, it.format).await,
+        AppCommand::Get(it) => reads::get(api, &it.of.id()?).await,
+        AppCommand::History(it) => reads::history(api, &it.of.id()?, it.format).await,
         AppCommand::Scale { change, flags } => changes::scale(api, &change, &flags).await,
-        AppCommand::Restart(change) => changes::restart(api, &change).await,
+        AppCommand::Restart(change) => changes::act(api, &change, Action::Restart).await,
+        AppCommand::Stop(change) => changes::act(api, &change, Action::Stop).await,
+        AppCommand::Start(change) => changes::act(api, &change, Action::Start).await,
         AppCommand::Rollback { change, to, start_empty } => {
             changes::roll_back(api, &change, to, start_empty).await
         }

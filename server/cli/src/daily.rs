@@ -53,6 +53,9 @@ async fn run(command: DailyCommand) -> Result<ExitCode> {
         DailyCommand::Source { flags, target } => {
             Box::pin(apps::project::source::run(&Api::connect(target).await?, &flags)).await
         }
+        DailyCommand::Ls { format, target } => {
+            apps::reads::projects(&Api::connect(target).await?, format).await
+        }
         DailyCommand::App { command, target } => {
             Box::pin(apps::run(&Api::connect(target).await?, command)).await
         }
@@ -75,7 +78,7 @@ async fn run(command: DailyCommand) -> Result<ExitCode> {
             return Box::pin(apps::exec::run(&Api::connect(target).await?, &flags)).await;
         }
         DailyCommand::Run { flags, target } => {
-            return Box::pin(apps::one_off::run(&Api::connect(target).await?, &flags)).await;
+            return Box::pin(apps::one_off::run(target, &flags)).await;
         }
         DailyCommand::PortForward { flags, target } => {
             Box::pin(apps::port_forward::run(&Api::connect(target).await?, &flags)).await

@@ -5,6 +5,7 @@ mod ca;
 mod cluster;
 mod containers;
 mod daily;
+mod deploy;
 mod domain;
 mod examples;
 mod image;
@@ -16,6 +17,7 @@ mod offsite;
 mod project;
 mod scale;
 mod secret;
+mod spelling;
 mod switches;
 mod user;
 mod volume;
@@ -33,9 +35,8 @@ pub(crate) use self::containers::{
     Choice, CpFlags, ExecFlags, ForwardFlags, ProgramFlags, RunFlags,
 };
 pub use self::daily::DailyCommand;
-pub(crate) use self::daily::{
-    AppCommand, Changing, ComposeFlags, DeployFlags, FolderFlags, LogsFlags, Waiting,
-};
+pub(crate) use self::daily::{Acting, AppCommand, Changing, LogsFlags, Waiting};
+pub(crate) use self::deploy::{ComposeFlags, DeployFlags, FolderFlags, Tool};
 pub(crate) use self::domain::{
     AddFlags, AuthorityFlags, DomainCommand, RouteFlags, RouteSetting, SetFlags, SettingsFlags,
 };
@@ -49,6 +50,7 @@ pub(crate) use self::offsite::OffsiteCommand;
 pub(crate) use self::project::{DownFlags, SourceFlags};
 pub(crate) use self::scale::ScaleFlags;
 pub(crate) use self::secret::{SecretCommand, SecretFlags};
+pub use self::spelling::with_both_spellings;
 pub(crate) use self::switches::{
     AgentsCommand, ConsumersCommand, MaintenanceCommand, RolesCommand, SwitchCommand,
 };

@@ -10,6 +10,7 @@ mod cluster;
 mod context;
 pub mod daily;
 pub mod flags;
+mod here;
 mod login;
 mod machines;
 pub mod members;

@@ -23,12 +23,19 @@ pub(crate) struct Progress {
     is_live: bool,
     shown: String,
     turns: usize,
+    /// The number of the period in which a log has last got a line.
+    reports: u64,
 }
 
 impl Progress {
     pub(crate) fn new() -> Self {
         let is_dumb = std::env::var_os("TERM").is_some_and(|it| it == "dumb");
-        Self { is_live: stderr().is_terminal() && !is_dumb, shown: String::new(), turns: 0 }
+        Self {
+            is_live: stderr().is_terminal() && !is_dumb,
+            shown: String::new(),
+            turns: 0,
+            reports: 0,
+        }
     }
 
     /// Shows `text` until `work` is done.
@@ -36,19 +43,13 @@ impl Progress {
         work: impl Future<Output = T>,
         text: impl Fn() -> String,
     ) -> impl Future<Output = T> {
-        let (mut work, mut progress, began, mut reports) =
-            (Box::pin(work), Self::new(), Instant::now(), 0);
+        let (mut work, mut progress, began) = (Box::pin(work), Self::new(), Instant::now());
         async move {
             loop {
                 if let Ok(outcome) = timeout(REDRAW, &mut work).await {
                     return outcome;
                 }
-                let seconds = began.elapsed().as_secs();
-                if std::mem::replace(&mut reports, seconds / REPORT_SECONDS) < reports {
-                    progress.show(text(), seconds);
-                } else {
-                    progress.show_live(text(), seconds);
-                }
+                progress.show_seldom(text(), began.elapsed().as_secs());
             }
         }
     }
@@ -64,6 +65,15 @@ impl Progress {
             note(&format!("... {}", inert(&text)));
         }
         self.shown = text;
+    }
+
+    /// Like [`Self::show`], but a log gets a line only now and then.
+    pub(crate) fn show_seldom(&mut self, text: String, seconds: u64) {
+        if std::mem::replace(&mut self.reports, seconds / REPORT_SECONDS) < self.reports {
+            self.show(text, seconds);
+        } else {
+            self.show_live(text, seconds);
+        }
     }
 
     /// For what changes too often to write a line for each change.

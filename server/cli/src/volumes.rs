@@ -2,6 +2,7 @@
 
 pub(crate) mod creation;
 mod engine;
+mod protection;
 pub(crate) mod recovery;
 mod streams;
 mod tables;
@@ -15,35 +16,33 @@ use console_data::{escape, volume_key};
 use host::text::inert;
 use http::Method;
 use model::{PathId, VolumePath};
-use volumes_core::copies::check_protection;
-use wire::volumes::{
-    DEFAULT_PROTECTION_PATH, Give, Key, List, Move, PATH, PROTECTION_PATH, Protection, Restore,
-    Snapshots, State, Volume,
-};
+use proto::agent_list::AgentList;
+use wire::volumes::{Give, Key, List, Move, PATH, Restore, Snapshots, State, Volume};
 
 use self::work::{Work, begin};
 use crate::Client;
 use crate::cluster::Prefer;
-use crate::flags::Schedule;
-use crate::flags::{Chosen, Format, Lasting, Protect, VolumeCommand, VolumeFlags};
+use crate::flags::{Chosen, Format, Lasting, VolumeCommand, VolumeFlags};
 
 /// Runs the command and returns what to print.
 pub(crate) async fn run(VolumeFlags { command, target }: VolumeFlags) -> Result<String> {
     let cluster = target.target.cluster(Prefer::Settings, target.http_port)?;
     let client = &cluster.marathon();
     match command {
-        VolumeCommand::Create { path, disk } => {
-            check_host(&cluster.masters(), disk.host.as_deref()).await?;
+        VolumeCommand::Create { path, mut disk } => {
+            settle_host(&cluster.masters(), &mut disk.host).await?;
             Ok(tables::volumes(&[creation::ensure(client, &path, disk).await?]))
         }
-        VolumeCommand::Import { of, files, disk } => {
-            check_host(&cluster.masters(), disk.host.as_deref()).await?;
+        VolumeCommand::Import { of, files, mut disk } => {
+            settle_host(&cluster.masters(), &mut disk.host).await?;
             Box::pin(streams::import(client, &of.volume, files, disk)).await
         }
         VolumeCommand::Export { of, files } => {
             Box::pin(streams::export(client, &of.volume, files)).await
         }
-        VolumeCommand::List { which, format } => show(client, which.as_deref(), format).await,
+        VolumeCommand::List { which, format } => {
+            show((client, &cluster.masters()), which.as_deref(), format).await
+        }
         VolumeCommand::Snapshot { of, new_repository } => {
             begin(client, &of, Work::Snapshot { new_repository }).await
         }
@@ -67,11 +66,11 @@ pub(crate) async fn run(VolumeFlags { command, target }: VolumeFlags) -> Result<
             app,
             to,
             together,
-            host,
+            mut host,
             machine_is_off,
             ..
         } => {
-            check_host(&cluster.masters(), host.as_deref()).await?;
+            settle_host(&cluster.masters(), &mut host).await?;
             let restore = Restore {
                 snapshot,
                 app: app.map(|it| it.to_string()),
@@ -83,15 +82,16 @@ pub(crate) async fn run(VolumeFlags { command, target }: VolumeFlags) -> Result<
             begin(client, &Lasting { chosen: Chosen { volume }, no_wait }, Work::Restore(restore))
                 .await
         }
-        VolumeCommand::Move { of, host } => {
-            check_host(&cluster.masters(), host.as_deref()).await?;
+        VolumeCommand::Move { volume, no_wait, mut host } => {
+            let of = Lasting { chosen: Chosen { volume: or_project(volume)? }, no_wait };
+            settle_host(&cluster.masters(), &mut host).await?;
             begin(client, &of, Work::Move(Move { host })).await
         }
         VolumeCommand::Cancel(it) => {
             call_each(client, &it.volume, "/cancel").await.map(|()| "Cancelled.\n".to_owned())
         }
         VolumeCommand::Remove { of, yes } => remove(client, &of.volume, yes).await,
-        VolumeCommand::Protect(change) => protect(client, change).await,
+        VolumeCommand::Protect(change) => protection::run(client, &change).await,
         VolumeCommand::Key { of, format } => {
             let path = url(&find(client, &of.volume).await?, "/key");
             let key = serde_json::from_slice(&client.call(Method::POST, &path, Vec::new()).await?)?;
@@ -102,16 +102,31 @@ pub(crate) async fn run(VolumeFlags { command, target }: VolumeFlags) -> Result<
     }
 }
 
-/// Marathon knows agents only by their offers, and would search for a misspelt one. Not every caller may list them.
-async fn check_host(masters: &Client, host: Option<&str>) -> Result<()> {
+/// The host name and the machine's name of each agent. Not every caller may list them.
+async fn agents(masters: &Client) -> Option<Vec<(String, Option<String>)>> {
+    let AgentList { agents } = masters.get("/ekiden/v1/agents").await.ok()?;
+    Some(agents.into_iter().map(|it| (it.machine.hostname().to_owned(), it.name)).collect())
+}
+
+/// Puts the host name in the place of a machine's name. Marathon knows agents only by their offers, and would search for a
+/// misspelt one.
+async fn settle_host(masters: &Client, host: &mut Option<String>) -> Result<()> {
     let Some(host) = host else { return Ok(()) };
-    let listed = masters.get::<serde_json::Value>("/slaves").await;
-    let agents = listed.as_ref().ok().and_then(|it| it["slaves"].as_array());
-    ensure!(
-        agents.is_none_or(|all| all.iter().any(|it| it["hostname"] == host)),
-        "no agent is named `{}`; `ekiden agents list` shows their host names",
-        inert(host)
-    );
+    let Some(all) = agents(masters).await else { return Ok(()) };
+    if all.iter().all(|it| !it.0.eq_ignore_ascii_case(host)) {
+        let named = BTreeSet::from_iter(
+            all.iter().filter(|it| it.1.as_ref() == Some(host)).map(|it| &it.0),
+        );
+        ensure!(
+            named.len() < 2,
+            "several machines are named `{}`; give a host from `ekiden agents list`",
+            inert(host)
+        );
+        let found = named.first().with_context(|| {
+            format!("no agent is named `{}`; `ekiden agents list` shows their names", inert(host))
+        })?;
+        host.clone_from(found);
+    }
     Ok(())
 }
 
@@ -133,9 +148,22 @@ fn url_of(key: &str) -> String {
     format!("{PATH}/{}", escape(key).replace('/', "%2F"))
 }
 
-async fn show(client: &Client, which: Option<&str>, format: Format) -> Result<String> {
+async fn show(
+    (client, masters): (&Client, &Client),
+    which: Option<&str>,
+    format: Format,
+) -> Result<String> {
     let all = list(client, None).await?;
-    let Some(which) = which else { return format.show(all.as_slice(), tables::volumes) };
+    let agents = agents(masters).await.unwrap_or_default();
+    let table =
+        |all: &[Volume]| {
+            let name = |it: &Volume| agents.iter().find(|agent| agent.0 == it.host)?.1.clone();
+            tables::volumes(&Vec::from_iter(all.iter().map(|it| Volume {
+                host: name(it).unwrap_or_else(|| it.host.clone()),
+                ..it.clone()
+            })))
+        };
+    let Some(which) = which else { return format.show(all.as_slice(), table) };
     if which.starts_with('/') {
         let mut found = if PathId::parse(which).is_ok() {
             list(client, Some(which)).await?
@@ -150,7 +178,7 @@ async fn show(client: &Client, which: Option<&str>, format: Format) -> Result<St
         {
             crate::output::note(&format!("`ekiden volume list {:.8}` shows its snapshots.", it.id));
         }
-        return format.show(found.as_slice(), tables::volumes);
+        return format.show(found.as_slice(), table);
     }
     let volume = choose(all, which)?;
     let Snapshots { snapshots } = client.get(&url(&volume, "/snapshots")).await?;
@@ -293,48 +321,23 @@ async fn give(client: &Client, volume: &str, app: &str, replace: Option<String>)
     Ok(tables::volumes(&all))
 }
 
-async fn protect(client: &Client, change: Protect) -> Result<String> {
-    let path = match &change.app {
-        None => DEFAULT_PROTECTION_PATH.to_owned(),
-        Some(which) => match named(&list(client, None).await?, which) {
-            Some(volume) => url(volume, "/protection"),
-            None => format!(
-                "{PROTECTION_PATH}{}",
-                PathId::parse(which).ok().with_context(|| unknown(which))?
-            ),
-        },
+fn or_project(which: Option<String>) -> Result<String> {
+    which.map_or_else(|| Ok(crate::here::group()?.to_string()), Ok)
+}
+
+/// The present volumes of the group `which`, unless that is the path of a volume.
+fn of_group<'a>(all: &'a [Volume], which: &str) -> Vec<&'a Volume> {
+    let group = PathId::parse(which)
+        .ok()
+        .filter(|it| which.starts_with('/') && !it.is_root() && named(all, which).is_none());
+    let Some(group) = group else { return Vec::new() };
+    let home = |it: &Volume| match &it.path {
+        Some(path) => Some(VolumePath::parse(path).ok()?.group().clone()),
+        None => PathId::parse(&it.app).ok()?.parent(),
     };
-    let old: Protection = client.get(&path).await?;
-    let (every_seconds, manual_only) = match change.every {
-        Some(Schedule::Automatic) => (None, false),
-        Some(Schedule::Every(seconds)) => (Some(seconds), false),
-        Some(Schedule::Never) => (None, true),
-        None => old.schedule(),
-    };
-    let new = Protection {
-        every_seconds,
-        manual_only,
-        copies: change.copies.unwrap_or(old.copies),
-        offsite: change.offsite.unwrap_or(old.offsite),
-        onsite_only: change.offsite.map_or(old.onsite_only, |it| !it),
-        max_pause_seconds: change.max_pause.unwrap_or(old.max_pause_seconds),
-        move_on_drain: change.move_on_drain.unwrap_or(old.move_on_drain),
-        restore_on_loss: change.restore_on_loss.unwrap_or(old.restore_on_loss),
-        restore_after_seconds: change.restore_after.map_or(old.restore_after_seconds, |it| it.0),
-        max_loss_seconds: change.max_loss.map_or(old.max_loss_seconds, |it| it.0),
-    };
-    // The volumes of one app may differ, so what the first has says nothing of the others.
-    let switches = [change.offsite, change.move_on_drain, change.restore_on_loss];
-    let times = [change.restore_after, change.max_loss];
-    if switches.iter().any(Option::is_some)
-        || times.iter().any(Option::is_some)
-        || change.every.is_some()
-        || change.copies.or(change.max_pause).is_some()
-    {
-        check_protection(&new)?;
-        client.send(Method::PUT, &path, &new).await?;
-    }
-    change.format.show(&new, tables::protection)
+    all.iter()
+        .filter(|it| it.state.is_held() && home(it).is_some_and(|it| it.is_within(&group)))
+        .collect()
 }
 
 #[cfg(test)]
@@ -366,6 +369,15 @@ mod tests {
         ];
         let chosen =
             |which| choose(all.clone(), which).map(|it| it.id).map_err(|it| it.to_string());
+        let mut all = all.clone();
+        all.extend([
+            own("e1", "/shop/data"),
+            volume("e2", "/shop/db", "z", "in_use"),
+            volume("e3", "/shop/db", "z", "deleting"),
+        ]);
+        let within =
+            |which| Vec::from_iter(of_group(&all, which).iter().map(|it| it.id.as_str())).join(" ");
+        assert_eq!(["/shop", "/shop/db", "/shop/data", "/"].map(within), ["e1 e2", "", "", ""]);
         assert_eq!([chosen("/db"), chosen("b")], [Ok("a2".to_owned()), Ok("b1".to_owned())]);
         for (which, problem) in [
             ("a", "several"),

@@ -37,7 +37,9 @@ pub(super) fn read(
             None => (body, None),
         };
         let name = written.to_lowercase();
-        let Some((group, flag, is_negated)) = program.find(&name) else {
+        let Some((group, flag, is_negated)) =
+            program.find(&name).or_else(|| program.find(&with_underscores(&name)))
+        else {
             problems.push(unknown(program, &name));
             // Skip the unknown flag's value. Otherwise the value would be reported as a second problem.
             args.next_if(|next| value.is_none() && !next.starts_with("--"));
@@ -69,6 +71,14 @@ pub(super) fn read(
         }
     }
     parsed
+}
+
+/// The hyphen of `no-` is part of Mesos' spelling.
+fn with_underscores(name: &str) -> String {
+    match name.strip_prefix("no-") {
+        Some(rest) => format!("no-{}", rest.replace('-', "_")),
+        None => name.replace('-', "_"),
+    }
 }
 
 fn unknown(program: &Program, name: &str) -> String {

@@ -10,6 +10,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
         &[
             "deploy",
             "status",
+            "ls",
             "app",
             "logs",
             "exec",

@@ -83,7 +83,7 @@ fn write_pages(command: &Command, folder: &Path) -> io::Result<()> {
 /// Builds the definition of the whole command-line interface. It includes every supported flag, and leaves out hidden
 /// subcommands.
 fn command_line() -> Command {
-    let cli = cli::flags::with_examples(Cli::command());
+    let cli = cli::flags::with_both_spellings(cli::flags::with_examples(Cli::command()));
     let visible = cli.get_subcommands().filter(|subcommand| !subcommand.is_hide_set());
     let subcommands: Vec<_> = visible
         .map(|subcommand| match subcommand.get_name() {

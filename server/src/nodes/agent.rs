@@ -10,13 +10,14 @@ use containerizer::CredentialFiles;
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
 use host::trouble::Trouble;
+use model::{AttributeValue, Attributes};
 use net::joining::NodeFolder;
 use net::masters::Known;
 use tracing::warn;
 use web::auth::{Gate, Login, MasterCheck, Source};
 use web::{Access, Site, listen};
 
-use super::address::{self, Address, AddressFlags, ThisMachine};
+use super::address::{self, Address, AddressFlags, System as _, ThisMachine};
 use super::{Process, warn_if_loopback_only, warn_when_open};
 use crate::flags::{self, AgentFlags};
 
@@ -151,7 +152,7 @@ fn agent_config(
         resources: flags.resources.value.clone(),
         gpus: flags.gpus(),
         seccomp_folder: flags.seccomp_config_dir.clone(),
-        attributes: flags.attributes.value.clone(),
+        attributes: attributes(flags),
         domain: flags.domain.as_ref().map(|domain| domain.value.clone()),
         reconfiguration: flags.reconfiguration_policy.value,
         engine: flags.containerizers.value.engine,
@@ -243,4 +244,14 @@ pub(crate) async fn agent(flags: AgentFlags, library: Option<JavaLibrary>) -> an
         .shutdown_reason
         .get()
         .map_or(outcome, |shutdown_reason| Err(shutdown_reason.clone().into()))
+}
+
+/// Those of the flag, and the name of a machine that has joined.
+fn attributes(flags: &AgentFlags) -> Attributes {
+    let mut all = flags.attributes.value.clone();
+    let is_nameless = flags.node_dir.is_some() && all.get(Attributes::MACHINE).is_none();
+    if let Some(name) = ThisMachine.own_name().filter(|_| is_nameless) {
+        all.push(Attributes::MACHINE, AttributeValue::Text(name));
+    }
+    all
 }

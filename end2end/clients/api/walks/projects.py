@@ -58,5 +58,7 @@ def walk(apps: Api, cluster: Api) -> None:
     until("versions are recorded", lambda: apps("listPastVersions", app_id=f"{GROUP}/web", limit=2).json["rows"])
     until("deployments are recorded", lambda: apps("listPastDeployments", outcome="succeeded").json["rows"])
 
+    apps("actOnProject", group=GROUP, action="stop", dryRun=True)
+    apps("actOnProject", group=GROUP, action="restart", force=True)
     apps("removeProject", group=GROUP, dryRun=True)
     apps("removeProject", group=GROUP, force=True)

@@ -53,3 +53,28 @@ async fn a_task_is_paused_while_it_would_take_the_room_of_another_volume() -> Re
     let grows = "cd *#hog#*; old=$(stat -c %s log); until [ $(stat -c %s log) -gt $old ]; do sleep 0.1; done";
     succeeds(&shell, &format!("{volumes}; {grows}; ekiden app destroy --yes t")).await.map(drop)
 }
+
+mod heavy {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_folder_that_fits_into_the_store_but_not_into_its_volume_stops_no_instance()
+    -> Result<()> {
+        let mut cluster = Cluster::prepare(1, &[])?;
+        cluster.set("MESOS_RESOURCES", "cpus:2;mem:1024;disk:5000");
+        let (shell, _disk) =
+            (Shell::new(&cluster)?, SmallDisk::mount(&cluster.data().join("agent-1"), 400)?);
+        cluster.run().await?;
+        let file = "{name: t, services: {web: {image: busybox, network_mode: none, command: sleep 600, stop_signal: SIGKILL, volumes: [./data:/data]}}}";
+        succeeds(
+            &shell,
+            &format!("mkdir data; echo a > data/a; echo '{file}' > compose.yaml; ekiden deploy"),
+        )
+        .await?;
+        let before = cluster.settled("t/web", 1).await?["tasks"][0]["id"].take();
+        let refusal = shell.run("head -c 200M /dev/urandom > data/large; EKIDEN_URL=http://$HOST:8080 ekiden deploy").await?;
+        ensure!(refusal.contains("do not fit on") && refusal.contains("status: 1"), "{refusal}");
+        ensure!(cluster.settled("t/web", 1).await?["tasks"][0]["id"] == before);
+        succeeds(&shell, "ekiden app destroy --yes /t").await.map(drop)
+    }
+}

@@ -16,6 +16,7 @@ async fn a_service_that_does_not_start_is_repaired_and_no_one_off_container_stay
     let mut shell = Shell::new(&cluster)?;
     shell.set("EKIDEN_URL", format!("http://{}:8080", cluster.network().address(1)));
     shell.replay("containers.txt").await?;
+    shell.replay("project.txt").await?;
 
     shell.open("run", "ekiden run -e PS1=inside: /shop/db sh").await?;
     shell.shows("run", "inside:").await?;

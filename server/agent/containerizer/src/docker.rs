@@ -16,6 +16,7 @@ mod hung;
 mod images;
 mod inspect;
 mod keepers;
+mod limits;
 mod live;
 mod log;
 mod mesos_defaults;
@@ -135,6 +136,7 @@ pub struct Docker {
     /// the sandbox.
     live: Arc<Mutex<BTreeMap<String, Live>>>,
     stagger: Arc<Stagger>,
+    limits: Arc<limits::Limits>,
     /// The containers whose files are being copied.
     copies: archive::Copies,
     /// Held while the holder's image is made.
@@ -155,6 +157,7 @@ impl Docker {
             created: Arc::default(),
             live: Arc::default(),
             stagger: Arc::default(),
+            limits: Arc::default(),
             copies: archive::Copies::default(),
             importing: Arc::default(),
             seeding: Arc::default(),

@@ -95,6 +95,8 @@ pub struct EngineOptions {
     pub exposed_ports: Vec<String>,
     /// `--publish-all`.
     pub publishes_all: Option<bool>,
+    /// `--env` with only a name: the variables of the image that the container goes without.
+    pub unset_variables: Vec<String>,
     /// `--env-file`: paths on the host.
     pub environment_files: Vec<String>,
     /// `--label-file`: paths on the host.

@@ -79,7 +79,8 @@ pub(super) struct Offered {
 
 impl Offered {
     pub(super) fn new(resources: &Resources, attributes: &Attributes) -> Self {
-        let attributes = attributes.iter();
+        // No operator has chosen the name as an attribute.
+        let attributes = attributes.iter().filter(|it| it.0 != Attributes::MACHINE);
         Self {
             resources: resources.to_string(),
             attributes: attributes

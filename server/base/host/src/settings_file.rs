@@ -4,14 +4,16 @@
 use std::path::Path;
 use std::{fs, io};
 
+use model::text::{decode, decode_whole};
+
 /// The text of a file, with `\n` for every line ending, and without trailing whitespace. Bytes that are not UTF-8
 /// become [`char::REPLACEMENT_CHARACTER`], which does no harm in a comment.
 pub fn read(path: &Path) -> io::Result<String> {
-    read_with(path, |_| char::REPLACEMENT_CHARACTER)
+    read_with(path, |bytes| decode(bytes).0)
 }
 
-fn read_with(path: &Path, foreign: fn(u8) -> char) -> io::Result<String> {
-    let text = Some(decode(&fs::read(path)?, foreign)).filter(|text| !text.contains('\0'));
+fn read_with(path: &Path, decode: fn(&[u8]) -> String) -> io::Result<String> {
+    let text = Some(with_plain_ends(&decode(&fs::read(path)?))).filter(|text| !text.contains('\0'));
     text.ok_or_else(|| {
         io::Error::new(io::ErrorKind::InvalidData, "it has NUL bytes; save it as UTF-8")
     })
@@ -22,9 +24,10 @@ pub fn text(path: &Path) -> Result<String, String> {
     read(path).map(|text| text.trim_start().to_owned()).map_err(|error| unreadable(path, &error))
 }
 
-/// The text of a Java properties file, in which bytes that are not UTF-8 are Latin-1.
+/// The text of a Java properties file, which is in Latin-1 unless it is in UTF-8.
 pub fn properties(path: &Path) -> Result<String, String> {
-    read_with(path, char::from).map_err(|error| unreadable(path, &error))
+    read_with(path, |it| decode_whole(it).unwrap_or_else(|| latin1(it)))
+        .map_err(|error| unreadable(path, &error))
 }
 
 /// The password or token in a file. A secret may start with `#`, so only `#` and a space start a comment.
@@ -53,22 +56,12 @@ fn unreadable(path: &Path, error: &io::Error) -> String {
     format!("could not read `{}`: {error}", path.display())
 }
 
-fn decode(bytes: &[u8], foreign: fn(u8) -> char) -> String {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        let units: Vec<_> = bytes.as_chunks().0.iter().copied().map(unit).collect();
-        String::from_utf16_lossy(&units)
-    };
-    let text = match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        _ => {
-            let chunks = bytes.utf8_chunks();
-            chunks
-                .flat_map(|it| it.valid().chars().chain(it.invalid().iter().copied().map(foreign)))
-                .collect()
-        }
-    };
-    text.trim_start_matches('\u{feff}').trim_end().replace("\r\n", "\n").replace('\r', "\n")
+fn with_plain_ends(text: &str) -> String {
+    text.trim_end().replace("\r\n", "\n").replace('\r', "\n")
+}
+
+fn latin1(bytes: &[u8]) -> String {
+    bytes.iter().copied().map(char::from).collect()
 }
 
 /// The lines of `text`, without comments and blank lines. A comment starts with a `#` at the beginning of a line or
@@ -97,10 +90,12 @@ mod tests {
         for bytes in
             [text.as_bytes(), &utf16(u16::to_le_bytes), &utf16(u16::to_be_bytes), gbk, latin1]
         {
-            let text = decode(bytes, |_| char::REPLACEMENT_CHARACTER);
+            let text = with_plain_ends(&decode(bytes).0);
             assert_eq!(settings(&text).collect::<Vec<_>>(), ["a=1", "b=2"], "{bytes:?}");
         }
-        assert_eq!(decode(b"dataDir=/donn\xe9es", char::from), "dataDir=/données");
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(file.path(), b"dataDir=/donn\xe9es").unwrap();
+        assert_eq!(properties(file.path()).unwrap(), "dataDir=/données");
     }
 
     #[test]

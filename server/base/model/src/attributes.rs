@@ -37,6 +37,9 @@ pub struct Attributes(Vec<(String, AttributeValue)>);
 pub struct MalformedAttributes(String);
 
 impl Attributes {
+    /// Has the name of a machine that has joined, whose host name is its address.
+    pub const MACHINE: &str = "ekiden.machine";
+
     /// Parses the value of the `--attributes` flag. Numbers become scalars, `[a-b]` becomes ranges, anything else
     /// is text.
     ///

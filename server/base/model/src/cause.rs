@@ -12,7 +12,7 @@ use std::fmt;
 use proto::mesos::v1;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-pub use self::message::is_missing_image;
+pub use self::message::{is_missing_image, is_rate_limit};
 use crate::TaskState;
 use crate::protocol::OwnLabel;
 

@@ -34,6 +34,7 @@ mod scalar;
 pub mod standing;
 pub mod stored;
 mod task_state;
+pub mod text;
 mod time;
 pub mod users;
 pub mod v1;

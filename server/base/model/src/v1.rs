@@ -151,6 +151,12 @@ fn attribute_value(attribute: &v1::Attribute) -> Option<AttributeValue> {
     Some(AttributeValue::Ranges(Ranges::from_pairs(ranges)))
 }
 
+/// What the machine of an agent calls itself, if that has joined.
+pub fn machine_name(agent: &v1::AgentInfo) -> Option<String> {
+    let attribute = agent.attributes.iter().find(|it| it.name == Attributes::MACHINE)?;
+    Some(attribute.text.as_ref()?.value.clone())
+}
+
 /// Converts attributes, keeping their order.
 pub fn attributes_to_v1(attributes: &Attributes) -> Vec<v1::Attribute> {
     attributes

@@ -26,11 +26,15 @@ impl FromStr for FlagDuration {
     fn from_str(text: &str) -> Result<Self, String> {
         let invalid = || {
             format!(
-                "`{text}` is not a duration such as 5secs (units: ns us ms secs mins hrs days weeks)"
+                "`{text}` is not a duration such as 5secs (units: ns us ms secs mins hrs days weeks, or s m h d w)"
             )
         };
         let at = text.find(|c: char| c.is_ascii_alphabetic()).ok_or_else(invalid)?;
         let (number, unit) = text.split_at(at);
+        // Mesos has only the long units, and other programs only the short ones.
+        let long =
+            UNITS[3..].iter().map(|it| it.0).find(|it| unit.len() == 1 && it.starts_with(unit));
+        let unit = long.unwrap_or(unit);
         let (_, nanoseconds) = UNITS.iter().find(|(name, _)| *name == unit).ok_or_else(invalid)?;
         let number: f64 = number.parse().map_err(|_| invalid())?;
         Duration::try_from_secs_f64(number * nanoseconds / 1e9).map(Self).map_err(|_| invalid())
@@ -56,6 +60,7 @@ mod tests {
         for (text, seconds, shown) in [
             ("1weeks", 604_800.0, "1weeks"),
             ("6hrs", 21_600.0, "6hrs"),
+            ("90m", 5_400.0, "1.5hrs"),
             ("90secs", 90.0, "1.5mins"),
             ("0.5secs", 0.5, "500ms"),
             ("0ns", 0.0, "0ns"),
@@ -68,7 +73,7 @@ mod tests {
 
     #[test]
     fn durations_without_a_valid_number_and_unit_are_refused() {
-        for bad in ["", "5", "secs", "5 apples", "-1secs", "1h", "1e400secs"] {
+        for bad in ["", "5", "secs", "5 apples", "-1secs", "1hour", "1e400secs"] {
             assert!(bad.parse::<FlagDuration>().is_err(), "{bad}");
         }
     }

@@ -1,4 +1,4 @@
-//! `ekiden app scale`, `restart`, `rollback`, `promote`, `pause`, `resume` and `destroy`.
+//! `ekiden app scale`, `restart`, `stop`, `start`, `rollback`, `promote`, `pause`, `resume` and `destroy`.
 
 use anyhow::{Context as _, Result, bail, ensure};
 use console_data::{Activity, AppStatus};
@@ -6,6 +6,7 @@ use http::Method;
 use model::{PathId, Timestamp};
 use serde_json::json;
 use wire::changes::{self, Change, Outcome, Preview};
+use wire::projects::Action;
 use wire::volumes::DataChoice;
 use wording::Lang;
 use wording::left_behind::{fate, of_rollback};
@@ -13,8 +14,8 @@ use wording::left_behind::{fate, of_rollback};
 use super::order::Order;
 use super::wait::Wait;
 use super::{Api, Kind, diff, scaling};
-use crate::flags::{Changing, ScaleFlags, Waiting};
-use crate::output::{confirm, inert_lines, note};
+use crate::flags::{Acting, Changing, ScaleFlags, Waiting};
+use crate::output::{confirm, inert_lines, note, warn};
 
 /// How many apps the question before a group's destruction names.
 const MAX_LISTED: usize = 20;
@@ -24,7 +25,11 @@ pub(super) async fn scale(
     Changing { of, waiting, force }: &Changing,
     flags: &ScaleFlags,
 ) -> Result<()> {
-    let (id, kind) = (&of.id, api.find_app(&of.id).await?);
+    let (id, (kind, _)) = (&of.id, api.find(&of.id).await?);
+    ensure!(
+        kind != Kind::Group,
+        "{id} is a group, but this needs an app; `ekiden app stop {id}` and `ekiden app start {id}` act on all of it"
+    );
     let mut present = None;
     if let Some(instances) = flags.instances {
         crate::volumes::warnings::before_scaling(&api.client, id, instances).await;
@@ -40,12 +45,41 @@ pub(super) async fn scale(
     Wait::new(api, &of.id, *waiting).carry_out(&order).await
 }
 
-pub(super) async fn restart(api: &Api, Changing { of, waiting, force }: &Changing) -> Result<()> {
-    let kind = api.find_app(&of.id).await?;
-    let separator = if kind == Kind::Pod { "::" } else { "/" };
-    let order =
-        Order::new(Method::POST, format!("{}{separator}restart?force={force}", kind.path(&of.id)));
-    Wait::new(api, &of.id, *waiting).carry_out(&order).await
+/// Restarts, stops or starts an app, or all apps of a group.
+pub(super) async fn act(
+    api: &Api,
+    Acting { of, waiting, force }: &Acting,
+    action: Action,
+) -> Result<()> {
+    let id = &of.id()?;
+    ensure!(!id.is_root(), "/ is every app of the cluster; name an app or a group");
+    let (kind, rows) = api.find(id).await?;
+    let path = match (action, kind) {
+        (Action::Restart, Kind::App) => format!("{}/restart?force={force}", kind.path(id)),
+        (Action::Restart, Kind::Pod) => format!("{}::restart?force={force}", kind.path(id)),
+        _ => format!("{}{id}?action={}&force={force}", wire::projects::PATH, action.name()),
+    };
+    if action == Action::Restart
+        && kind == Kind::Group
+        && rows.iter().all(|it| it.tally.wanted == 0)
+    {
+        warn(&format!(
+            "{id} has no instance to replace; `ekiden app start {id}` starts a stopped project"
+        ));
+    }
+    if action == Action::Stop {
+        let jobs = api
+            .jobs_within(id)
+            .await?
+            .into_iter()
+            .filter(|it| !it.schedules.is_empty() && !it.paused);
+        jobs.for_each(|it| {
+            warn(&format!("{0} keeps its schedule; `ekiden job pause {0}` holds it", it.id))
+        });
+    }
+    let mut wait = Wait::new(api, id, *waiting);
+    wait.apps.extend(rows.into_iter().map(|it| it.id));
+    wait.carry_out(&Order::new(Method::POST, path)).await
 }
 
 pub(super) async fn destroy(
@@ -77,11 +111,12 @@ pub(super) async fn destroy(
 
 pub(super) async fn roll_back(
     api: &Api,
-    Changing { of, waiting, force }: &Changing,
+    Acting { of, waiting, force }: &Acting,
     to: Option<Timestamp>,
     start_empty: bool,
 ) -> Result<()> {
-    let (id, all) = (&of.id, api.changes(&of.id).await?);
+    let id = &of.id()?;
+    let all = api.changes(id).await?;
     if all.is_empty() {
         api.find(id).await?;
     }
@@ -172,7 +207,7 @@ pub(super) async fn steer(
         [] if action == "resume"
             && matches!(&rows[..], [only] if only.id == id.as_str() && only.status == AppStatus::Suspended) =>
         {
-            bail!("{id} is suspended, and not paused; `ekiden app scale {id} 1` starts it")
+            bail!("{id} is suspended, and not paused; `ekiden app start {id}` starts it")
         }
         [] => bail!("{id} has no running deployment to {action}; see `ekiden app history {id}`"),
         all => bail!("{id} has {} running deployments; name one of its apps", all.len()),

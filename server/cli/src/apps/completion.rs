@@ -44,6 +44,7 @@ pub(crate) async fn run(words: Vec<String>) -> Result<()> {
 fn target(mut words: Vec<String>) -> Option<MarathonTarget> {
     words.push(MARK.to_owned());
     let program = DailyCommand::augment_subcommands(Command::new("ekiden")).ignore_errors(true);
+    let program = crate::flags::with_both_spellings(program);
     let all = program.try_get_matches_from(words).ok()?;
     let last = std::iter::successors(Some(&all), |it| Some(it.subcommand()?.1)).last()?;
     last.try_get_one::<PathId>("id").ok()?.filter(|it| it.as_str() == MARK)?;

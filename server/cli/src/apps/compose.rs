@@ -3,10 +3,12 @@
 mod addresses;
 mod disk;
 mod present;
+mod tool;
+mod warnings;
 
 use std::path::absolute;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use compose::{
     Input, Kind, Member, Problem, Project, Resolved, Translation, Wanted, has_unkept_volumes,
     translate,
@@ -16,8 +18,9 @@ use model::PathId;
 use super::content::{self, Release, Trees, Wish};
 use super::definition::{Definition, Source};
 use super::project::{self, Extras};
+use super::report::{Action, Change, Report};
 use super::{Api, finding};
-use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
+use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget, Tool};
 use crate::output::{inert_lines, warn};
 use crate::volumes::warnings::tell_new;
 
@@ -29,14 +32,21 @@ pub(super) async fn run(
     let first = absolute(sources[0].path)?;
     let trees = Trees::new(first.parent().unwrap_or(&first).canonicalize()?);
     let mut input = input(sources, &trees, &flags.compose)?;
-    let group = checked_group(&input)?;
+    input.allows_unknown_keys = flags.allow_unknown_keys;
+    let group = checked_group(&input, flags)?;
     let api = &Api::connect(target).await?;
     let mut release = Release::new(api, &trees, content::listing(api).await?);
+    release.is_verbose = flags.verbose;
     Box::pin(learn(api, &group, &mut input, &mut release)).await?;
     let draft = match translate(&input) {
         Translation { project: Ok(project), .. } => project,
-        failed => told(failed)?,
+        failed => told(failed, flags)?,
     };
+    if let Some(Tool { name, is_alone: true }) = &flags.compose.tool
+        && let Some(other) = draft.members.iter().find(|it| it.name != *name)
+    {
+        bail!("{name} needs {}, which is not deployed; leave out --no-deps", other.name);
+    }
     Box::pin(present::check(api, &draft, &input, flags.force)).await?;
     release.check(&Definition::new(draft.definition())?)?;
     let wishes = wishes(&draft, &input, &flags.image)?;
@@ -48,52 +58,73 @@ pub(super) async fn run(
     Box::pin(release.learn_checks(&draft, &mut input)).await?;
     let mut translation = translate(&input);
     let included = std::mem::take(&mut translation.compose_files);
-    let project = told(translation)?;
+    let project = told(translation, flags)?;
     let definition = Definition::new(project.definition())?;
     release.check(&definition)?;
     release.check_policies(&definition, &flags.folders)?;
+    if flags.compose.tool.is_some() {
+        return Box::pin(tool::store(api, project, flags, &release)).await;
+    }
     release.declared = project.policies.clone();
     let included = included.iter().map(|it| trees.locate(it));
     let source = project::source::of(sources, included.collect(), &input.profiles)?;
-    let extras = Extras { source, ..extras(&project) };
-    Box::pin(project::deploy(api, &definition, extras, flags, &release)).await?;
-    if flags.dry_run || flags.waiting.detach {
-        return Ok(());
+    let extras = Extras { source, is_partial: !input.only.is_empty(), ..extras(&project, flags) };
+    let changes = Box::pin(project::deploy(api, &definition, extras, flags, &release)).await?;
+    let mut report = Report { changes, ..Report::default() };
+    if !flags.dry_run && !flags.waiting.detach {
+        Box::pin(tell_new(&api.client, &group, &input.volumes)).await;
+        let gets_volumes = |it: &Change| {
+            it.action == Action::Create
+                || it.paths.iter().any(|it| it.starts_with("container.volumes"))
+        };
+        let is_news = |id: &PathId| {
+            flags.verbose
+                || report.changes.iter().any(|it| it.id == id.as_str() && gets_volumes(it))
+        };
+        Box::pin(release.tell_ties(&definition, &is_news)).await;
+        report.addresses = Box::pin(addresses::find(api, &project)).await?;
     }
-    Box::pin(tell_new(&api.client, &group, &input.volumes)).await;
-    Box::pin(release.tell_ties(&definition)).await;
-    Box::pin(addresses::show(api, &project)).await
+    report.show(flags)
 }
 
-fn extras(project: &Project) -> Extras {
+fn extras(project: &Project, flags: &DeployFlags) -> Extras {
     let once = project.members.iter().filter(|it| it.kind == Kind::Once);
     Extras {
         migrations: once.clone().filter(|it| it.is_awaited).map(|it| it.id.to_string()).collect(),
         run: once.map(|it| it.id.to_string()).collect(),
         secrets: project.secrets.clone(),
         snapshots: project.snapshots.clone(),
-        source: None,
+        is_brief: flags.is_brief(),
+        ..Extras::default()
     }
 }
 
-/// The group that a plain `ekiden deploy` would change.
-pub(super) fn group_here() -> Result<PathId> {
+/// What commands need to know of a project's files.
+pub(crate) struct Outline {
+    pub(crate) group: PathId,
+    /// The name of each, with whether it has a profile.
+    pub(crate) services: Vec<(String, bool)>,
+}
+
+/// That of the project which a plain `ekiden deploy` would change.
+pub(crate) fn outline_here() -> Result<Outline> {
     let (files, env_file) = finding::here()?;
     let sources: Vec<_> = files.iter().map(|it| Source::read(it)).collect::<Result<_>>()?;
     let trees = Trees::new(files[0].parent().unwrap_or(&files[0]).canonicalize()?);
     let flags = ComposeFlags { env_file, ..ComposeFlags::default() };
-    Ok(compose::group(&input(&sources, &trees, &flags)?)?)
+    let input = input(&sources, &trees, &flags)?;
+    Ok(Outline { group: compose::group(&input)?, services: compose::services(&input)? })
 }
 
 /// Mistakes in the file need no cluster.
-fn checked_group(input: &Input<'_>) -> Result<PathId> {
+fn checked_group(input: &Input<'_>, flags: &DeployFlags) -> Result<PathId> {
     let mut translation = translate(input);
     if let Ok(project) = translation.project {
         return Ok(project.group);
     }
     // Most warnings depend on what the cluster has, but a missing variable may explain the mistake.
     translation.warnings.retain(|it| matches!(it.problem, Problem::Unset(_)));
-    told(translation).map(|it| it.group)
+    told(translation, flags).map(|it| it.group)
 }
 
 /// Reads what the cluster has of the project.
@@ -112,6 +143,10 @@ async fn learn(
     input.deployed = present::apps(api, group).await?;
     input.deployed_jobs = present::jobs(api, group).await?;
     (input.volumes, input.teams) = present::volumes(api, group).await?;
+    if input.files.iter().any(|it| it.1.contains("traefik.")) {
+        input.has_traefik =
+            api.images_like("traefik").await?.iter().any(|it| compose::is_traefik(it));
+    }
     Box::pin(super::domains::learn(api, group, input)).await?;
     ensure!(
         !(api.client.is_cluster_older() && input.deployed.values().any(has_unkept_volumes)),
@@ -142,7 +177,10 @@ fn wishes(project: &Project, input: &Input<'_>, choices: &[String]) -> Result<Ve
         before: input.member(name(id)).and_then(Resolved::recorded),
         lacks_store: false,
     };
-    Ok(project.members.iter().map(wish).collect())
+    // A build is named after the first that wishes it.
+    let (steps, others): (Vec<_>, Vec<_>) =
+        project.members.iter().partition(|it| it.kind == Kind::Step);
+    Ok(others.into_iter().chain(steps).map(wish).collect())
 }
 
 fn name(id: &PathId) -> &str {
@@ -169,15 +207,27 @@ fn input<'a>(sources: &[Source<'_>], trees: &'a Trees, flags: &ComposeFlags) -> 
         environment,
         env_files,
         profiles: flags.profile.clone(),
+        only: flags.only.clone(),
+        tool: flags.tool.as_ref().map(|it| compose::id_of(&it.name)),
         group: flags.project_name.clone(),
         name: trees.folder.file_name().map(|it| it.to_string_lossy().into_owned()),
         ..Input::new(sources.iter().map(|it| (it.name.clone(), it.text.clone())).collect(), trees)
     })
 }
 
-fn told(translation: Translation) -> Result<Project> {
-    translation.warnings.iter().for_each(|it| warn(&it.to_string()));
-    Ok(translation.project?)
+fn told(
+    Translation { project, warnings, .. }: Translation,
+    flags: &DeployFlags,
+) -> Result<Project> {
+    if flags.is_brief() {
+        warnings::by_kind(&warnings).iter().for_each(|it| warn(it));
+    } else {
+        warnings.iter().for_each(|it| warn(&it.to_string()));
+    }
+    project.map_err(|error| match error.problem {
+        Problem::Misspelt(_) => anyhow!("{error} Correct it, or deploy with --allow-unknown-keys"),
+        _ => error.into(),
+    })
 }
 
 #[cfg(test)]

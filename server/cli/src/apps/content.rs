@@ -41,6 +41,8 @@ pub(super) struct Release<'a> {
     pub(super) deployed: BTreeMap<PathId, Value>,
     /// The policies that the file has, by the names of their folders. A flag goes before them.
     pub(super) declared: BTreeMap<String, FolderPolicy>,
+    /// Whether the output of builds is shown.
+    pub(super) is_verbose: bool,
     /// The images from the user's engine, by their roots.
     images: BTreeMap<Digest, (docker::Image, Load)>,
 }
@@ -48,7 +50,7 @@ pub(super) struct Release<'a> {
 impl<'a> Release<'a> {
     pub(super) fn new(api: &'a Api, trees: &'a Trees, listing: Listing) -> Self {
         let (deployed, declared, images) = Default::default();
-        Self { api, trees, listing, deployed, declared, images }
+        Self { api, trees, listing, deployed, declared, is_verbose: false, images }
     }
 
     /// Whether the store lacks something that the definition brings along.

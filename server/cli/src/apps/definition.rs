@@ -196,8 +196,8 @@ impl Definition {
         all
     }
 
-    /// A sentence for each member that the cluster would ignore.
-    pub(super) fn warnings(&self) -> Vec<String> {
+    /// A sentence for each member that the cluster would ignore. One that seems misspelt is refused, unless it `is_allowed`.
+    pub(super) fn warnings(&self, is_allowed: bool) -> Result<Vec<String>> {
         let mut all = self.foreign.as_ref().map(dialect::warnings).unwrap_or_default();
         for part @ Part { id, kind, .. } in self.parts.iter().filter(|it| it.kind != Kind::Job) {
             let json = self.json_of(part);
@@ -206,20 +206,23 @@ impl Definition {
             } else {
                 unknown(json, members)
             };
-            all.extend(found.iter().filter(|it| *kind != Kind::Group || it.path != "jobs").map(
-                |it| {
-                    let meant =
-                        it.meant.map(|it| format!("; did you mean `{it}`?")).unwrap_or_default();
-                    format!("{id}: `{}` is unknown and has no effect{meant}", it.path)
-                },
-            ));
+            for it in found.iter().filter(|it| *kind != Kind::Group || it.path != "jobs") {
+                let meant =
+                    it.meant.map(|it| format!("; did you mean `{it}`?")).unwrap_or_default();
+                ensure!(
+                    is_allowed || it.meant.is_none(),
+                    "{id}: `{}` is unknown{meant} Correct it, or deploy with --allow-unknown-keys",
+                    it.path
+                );
+                all.push(format!("{id}: `{}` is unknown and has no effect{meant}", it.path));
+            }
             all.extend(
                 dropped(&json["container"])
                     .iter()
                     .map(|it| format!("{id}: `{it}` has no effect in a container of type MESOS")),
             );
         }
-        all
+        Ok(all)
     }
 
     /// Applies `IMAGE` or `NAME=IMAGE`, where the name is the end of an app's id, or of a pod's id with a container.
@@ -341,7 +344,7 @@ mod tests {
             "/shop/web: `cpu` is unknown and has no effect; did you mean `cpus`?",
             "/shop/eu: `app` is unknown and has no effect; did you mean `apps`?",
         ];
-        assert_eq!(shop().warnings(), expected);
+        assert_eq!(shop().warnings(true).unwrap(), expected);
     }
 
     #[test]

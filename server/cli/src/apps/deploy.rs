@@ -19,11 +19,12 @@ use super::definition::{Definition, Part, Source};
 use super::jobs::deploy::{Plan, warn_of_others};
 use super::order::Order;
 use super::project::{self, Extras};
+use super::report::{Change, Report};
 use super::wait::Wait;
 use super::{Api, Kind, data, diff};
 use crate::client::Failure;
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
-use crate::output::{note, print, warn};
+use crate::output::{note, warn};
 use crate::volumes::warnings::has_data;
 
 pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()> {
@@ -38,7 +39,7 @@ pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()
     }
     ensure!(
         sources.len() == 1 && flags.compose == ComposeFlags::default(),
-        "several files, --project-name, --env-file and --profile are for compose files, but {} has no `services`",
+        "several files, --project-name, --env-file, --profile and --only are for compose files, but {} has no `services`",
         sources[0].name
     );
     Box::pin(run_plain(target, &sources[0], &flags)).await
@@ -49,13 +50,18 @@ async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFl
     let trees = Trees::new(path.parent().unwrap_or(&path).to_owned());
     let local =
         definition.take_local(&trees).with_context(|| format!("cannot read {}", source.name))?;
-    definition.warnings().iter().chain(&local.warnings).for_each(|it| warn(it));
+    definition
+        .warnings(flags.allow_unknown_keys)?
+        .iter()
+        .chain(&local.warnings)
+        .for_each(|it| warn(it));
     let api = &Api::connect(target).await?;
     definition.merge_with_stored(api).await?;
     flags.image.iter().try_for_each(|it| definition.set_image(it))?;
     let needs_store = !local.users.is_empty() || definition.unpinned().is_some();
     let listing = if needs_store { content::listing(api).await? } else { Listing::default() };
     let mut release = Release::new(api, &trees, listing);
+    release.is_verbose = flags.verbose;
     for (id, kind) in &local.users {
         release.deployed.extend(deployed(api, id, *kind).await?.map(|it| (id.clone(), it)));
     }
@@ -79,16 +85,16 @@ async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFl
         }
     }
     definition.pin_pushed(&release.listing);
-    Box::pin(release.keep_image_volumes(&mut definition, &built)).await?;
+    Box::pin(release.settle_images(&mut definition, &built, flags.images.pull)).await?;
     release.check(&definition)?;
     release.check_policies(&definition, &flags.folders)?;
-    Box::pin(carry_out(api, &definition, source, flags, &release)).await?;
+    let changes = Box::pin(carry_out(api, &definition, source, flags, &release)).await?;
     let has_image_volumes =
         definition.runnables().any(|(_, it)| !compose::image_volumes(it).is_empty());
     if !flags.dry_run && !flags.waiting.detach && (needs_store || has_image_volumes) {
-        Box::pin(release.tell_ties(&definition)).await;
+        Box::pin(release.tell_ties(&definition, &|_| true)).await;
     }
-    Ok(())
+    Report { changes, ..Report::default() }.show(flags)
 }
 
 /// A group goes as one project, if the cluster takes that.
@@ -98,7 +104,7 @@ async fn carry_out(
     source: &Source<'_>,
     flags: &DeployFlags,
     release: &Release<'_>,
-) -> Result<()> {
+) -> Result<Vec<Change>> {
     let Part { id, kind, .. } = &definition.parts[0];
     let has_contents = ["scaleBy", "version"].iter().all(|it| definition.json[it].is_null());
     let is_project = *kind == Kind::Group && has_contents && !id.is_root();
@@ -145,10 +151,10 @@ async fn deploy(
     definition: &Definition,
     flags: &DeployFlags,
     release: &Release<'_>,
-) -> Result<()> {
+) -> Result<Vec<Change>> {
     let Part { id, kind, .. } = &definition.parts[0];
     let jobs = Box::pin(Plan::of(api, definition.jobs())).await?;
-    Box::pin(warn_of_definition(api, definition)).await;
+    Box::pin(check_meaning(api, definition, flags)).await?;
     let (mut diffs, mut left_behind, choice) = (BTreeMap::new(), Vec::new(), flags.data.choice());
     if *kind != Kind::Job {
         (diffs, left_behind) = Box::pin(plan(api, definition, flags))
@@ -167,15 +173,16 @@ async fn deploy(
         files.lines().for_each(note);
         Box::pin(release.settle(definition, &flags.folders)).await?;
     }
+    let changes = Vec::from_iter(diffs.values().map(|it| it.0.clone()).chain(jobs.changes()));
     Box::pin(jobs.carry_out(api, flags)).await?;
     if *kind == Kind::Job {
-        return if flags.dry_run { print(&files) } else { Ok(()) };
+        return flags.print(if flags.dry_run { &files } else { "" }).map(|()| changes);
     }
     if *kind == Kind::Group {
         warn_of_others(api, id, |job| definition.parts.iter().any(|it| it.id.as_str() == job))
             .await;
     }
-    let text: String = diffs.values().map(String::as_str).collect();
+    let text: String = diffs.values().map(|it| it.1.as_str()).collect();
     if diffs.is_empty() {
         note(&if *kind == Kind::Group {
             format!("No app of {id} changes.")
@@ -188,9 +195,9 @@ async fn deploy(
     Box::pin(data::tell(api, definition, release, (&left_behind, choice))).await;
     Box::pin(warn_of_room(api, definition, &|id| diffs.contains_key(id))).await;
     if flags.dry_run {
-        return print(&(text + &files));
+        return flags.print(&(text + &files)).map(|()| changes);
     }
-    Box::pin(send(api, definition, flags, diffs.into_keys().collect())).await
+    Box::pin(send(api, definition, flags, diffs.into_keys().collect())).await.map(|()| changes)
 }
 
 /// Sends the definition, and waits for the apps. `changed` has the ids of those that change.
@@ -237,10 +244,26 @@ pub(super) fn check_pushed(definition: &Definition) -> Result<()> {
     bail!("cannot deploy {id}: no image has been pushed as {name}; use `ekiden image push`")
 }
 
-/// Warns of what the cluster accepts, but is hardly meant.
-pub(super) async fn warn_of_definition(api: &Api, definition: &Definition) {
+/// Looks for what the cluster accepts, but is hardly meant.
+pub(super) async fn check_meaning(
+    api: &Api,
+    definition: &Definition,
+    flags: &DeployFlags,
+) -> Result<()> {
     definition.broken_scripts().iter().for_each(|it| warn(it));
-    Box::pin(warn_of_missing(api, definition)).await;
+    // The cluster ignores such a dependency, so a misspelt migration would be skipped.
+    for (other, id) in definition.outer_dependencies() {
+        if api.rows(&other).await.is_ok_and(|it| it.is_empty())
+            && matches!(api.find_job(&other).await, Ok(None))
+        {
+            let problem = format!(
+                "{id} depends on {other}, where you have no app or job; check its spelling"
+            );
+            ensure!(flags.force, "{problem}, or deploy with --force");
+            warn(&problem);
+        }
+    }
+    Ok(())
 }
 
 /// `changes` tells whether an app does.
@@ -273,25 +296,13 @@ async fn warn_of_no_room(api: &Api, id: &str, json: &Value) {
     }
 }
 
-/// The cluster ignores such a dependency, so a misspelt migration would be skipped.
-async fn warn_of_missing(api: &Api, definition: &Definition) {
-    for (other, id) in definition.outer_dependencies() {
-        if api.rows(&other).await.is_ok_and(|it| it.is_empty())
-            && matches!(api.find_job(&other).await, Ok(None))
-        {
-            warn(&format!(
-                "{id} depends on {other}, where you have no app or job; check its spelling"
-            ));
-        }
-    }
-}
-
 /// The diff of each app that would change, and the data that it would leave behind.
 async fn plan(
     api: &Api,
     definition: &Definition,
     flags: &DeployFlags,
-) -> Result<(BTreeMap<String, String>, Vec<LeftBehind>)> {
+) -> Result<(BTreeMap<String, (Change, String)>, Vec<LeftBehind>)> {
+    let told = |id: &str, kind, all: &[_]| (Change::of(id, kind, all), diff::render(id, kind, all));
     let (Part { id, kind, .. }, choice) = (&definition.parts[0], flags.data.choice());
     let present: BTreeMap<_, _> =
         api.rows(id).await?.into_iter().map(|it| (it.id.clone(), it)).collect();
@@ -304,7 +315,7 @@ async fn plan(
         let actions = steps.filter_map(|it| it["actions"].as_array()).flatten();
         let touched = actions.filter_map(|it| it["app"].as_str().or(it["pod"].as_str()));
         // Whatever the plan touches is destroyed, unless the file has it.
-        diffs.extend(touched.map(|id| (id.to_owned(), diff::render(id, Delete, &[]))));
+        diffs.extend(touched.map(|id| (id.to_owned(), told(id, Delete, &[]))));
     } else if !present.contains_key(id.as_str()) {
         api.client.read::<Value>(Method::POST, wire::status::REVIEW_PATH, body).await?;
     }
@@ -312,7 +323,7 @@ async fn plan(
         let (id, json) = (part.id.as_str(), definition.json_of(part));
         let is_touched = diffs.remove(id).is_some() || *kind != Kind::Group;
         let diff = match present.get(id) {
-            None => Some(diff::render(id, Create, &diff::between(flags, &json!({}), json))),
+            None => Some(told(id, Create, &diff::between(flags, &json!({}), json))),
             Some(row) if is_touched => {
                 ensure!(
                     row.is_pod == (part.kind == Kind::Pod),
@@ -323,7 +334,7 @@ async fn plan(
                 // Alone, an app seems to leave a volume that the others of its group leave too.
                 left_behind.extend(own.into_iter().filter(|_| *kind != Kind::Group));
                 let differences = diff::between(flags, &json!(before), &after.json());
-                (!differences.is_empty()).then(|| diff::render(id, Update, &differences))
+                (!differences.is_empty()).then(|| told(id, Update, &differences))
             }
             Some(_) => None,
         };

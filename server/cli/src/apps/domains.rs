@@ -134,6 +134,10 @@ fn unknown(domain: &str) -> String {
 /// Everything is read and checked before anything is changed.
 async fn add(api: &Api, flags: AddFlags) -> Result<()> {
     let AddFlags { domain, id, port, port_index, proxied, force, .. } = &flags;
+    ensure!(
+        flags.certificate.is_empty() || flags.https.is_none_or(|it| it == Https::Own),
+        "--certificate means --https own; leave one of the two out"
+    );
     let upload =
         (!flags.certificate.is_empty()).then(|| Upload::read(&flags.certificate)).transpose()?;
     if let Some(Upload { hosts, .. }) = &upload {

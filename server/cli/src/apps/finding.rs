@@ -36,6 +36,12 @@ pub(super) fn complete(mut flags: DeployFlags) -> Result<DeployFlags> {
     let start = match &flags.files[..] {
         [] => Path::new("."),
         [folder] if folder != "-" && folder.is_dir() => folder,
+        [name] if !name.exists() && name.to_str().is_some_and(crate::here::is_service) => {
+            bail!(
+                "there is no file {0}; to deploy the service of that name, run `ekiden deploy --only {0}`",
+                name.display()
+            )
+        }
         named => {
             left_out(named).iter().for_each(|it| warn(it));
             return Ok(flags);

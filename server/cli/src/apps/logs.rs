@@ -29,27 +29,29 @@ const SILENCE: Duration = Duration::from_secs(25);
 const OMITTED: &str = "some ended instances are left out; choose a shorter period with --since";
 
 pub(crate) async fn run(api: &Api, flags: &LogsFlags) -> Result<()> {
+    let id = &flags.of.id()?;
     if flags.raw {
-        return Box::pin(raw(api, flags)).await;
+        return Box::pin(raw(api, id)).await;
     }
     if flags.no_color {
         anstream::ColorChoice::Never.write_global();
     }
-    let members = members(api, &flags.of.id).await?;
-    let names = members.as_ref().map(|it| Names::new(&flags.of.id, it));
+    let members = members(api, id).await?;
+    let names = members.as_ref().map(|it| Names::new(id, it));
     let since = flags.since.clone();
-    let mut reader = Reader { api, flags, since, names, last: LineId::MIN, warned: Vec::new() };
+    let mut reader = Reader { api, id, flags, since, names, last: LineId::MIN, warned: Vec::new() };
     let resume = match (flags.tail.and_then(|it| it.0), members) {
         (None, _) => reader.past().await?,
         (Some(count), members) => {
-            reader.tails(&members.unwrap_or_else(|| vec![flags.of.id.clone()]), count).await?
+            reader.tails(&members.unwrap_or_else(|| vec![id.clone()]), count).await?
         }
     };
     if flags.follow {
         // An age would mean a later time with every new connection.
         reader.since = (reader.last == LineId::MIN).then_some(resume);
-        reader.follow().await?;
+        return reader.follow().await;
     }
+    ensure!(reader.warned.is_empty(), "lines of {id} are missing");
     Ok(())
 }
 
@@ -65,6 +67,10 @@ async fn members(api: &Api, id: &PathId) -> Result<Option<Vec<PathId>>> {
         return Ok(None);
     }
     jobs.retain(|it| it.id != id.as_str());
+    if found.is_ok() && !jobs.is_empty() && api.is_viewer().await? {
+        note("A viewer gets no lines of jobs.");
+        jobs.clear();
+    }
     // Jobs alone make no group of Marathon's.
     let apps = match found {
         Ok((_, rows)) => rows,
@@ -75,8 +81,7 @@ async fn members(api: &Api, id: &PathId) -> Result<Option<Vec<PathId>>> {
     Ok(Some(ids.flat_map(|it| PathId::parse(it)).collect()))
 }
 
-async fn raw(api: &Api, flags: &LogsFlags) -> Result<()> {
-    let id = &flags.of.id;
+async fn raw(api: &Api, id: &PathId) -> Result<()> {
     ensure!(
         !stdout().is_terminal(),
         "--raw could garble the terminal; send it to a file or a pipe"
@@ -104,6 +109,7 @@ async fn raw(api: &Api, flags: &LogsFlags) -> Result<()> {
 
 struct Reader<'a> {
     api: &'a Api,
+    id: &'a PathId,
     flags: &'a LogsFlags,
     since: Option<String>,
     /// For a group.
@@ -125,7 +131,7 @@ impl Reader<'_> {
 
     /// Prints what has been written so far. Returns a time from which to go on.
     async fn past(&mut self) -> Result<String> {
-        let id = &self.flags.of.id;
+        let id = self.id;
         // The newest lines are read first, which sets an end even if the app writes faster than we read.
         let Page { lines, older, resume, .. } =
             self.page(id, &format!("limit={PAGE_LINES}")).await?;
@@ -142,7 +148,7 @@ impl Reader<'_> {
     /// Like [`Self::past`], for the last `count` lines of each of `members`.
     async fn tails(&mut self, members: &[PathId], count: usize) -> Result<String> {
         // All end at the same line, so that following from there skips and repeats nothing.
-        let newest = self.page(&self.flags.of.id, &format!("limit={NEWEST_LINES}")).await?;
+        let newest = self.page(self.id, &format!("limit={NEWEST_LINES}")).await?;
         let last = newest.lines.last().map(|it| it.id);
         let mut all = Vec::new();
         for id in members {
@@ -187,7 +193,7 @@ impl Reader<'_> {
         loop {
             let request = request(
                 Method::GET,
-                &self.path(&self.flags.of.id, &format!("follow=true&after={}", self.last)),
+                &self.path(self.id, &format!("follow=true&after={}", self.last)),
                 Vec::new(),
             )?;
             match Box::pin(self.api.client.stream(request, SILENCE)).await {
@@ -196,7 +202,7 @@ impl Reader<'_> {
                     self.events(body).await?;
                 }
                 Err(error) if Failure::has_status(&error, StatusCode::NOT_FOUND) => {
-                    note(&format!("{} has been destroyed.", self.flags.of.id));
+                    note(&format!("{} has been destroyed.", self.id));
                     return Ok(());
                 }
                 Err(error) if !Failure::is_passing(&error) => return Err(error),

@@ -18,7 +18,7 @@ use wire::sessions::{ONE_OFFS_PATH, OneOff};
 use super::session::console::Console;
 use super::session::{Container, with_parameter};
 use super::{Api, Interrupted};
-use crate::flags::RunFlags;
+use crate::flags::{DeployFlags, MarathonTarget, RunFlags, Tool};
 use crate::output::{DIM, note, paint};
 
 const POLL: Duration = Duration::from_millis(50);
@@ -28,11 +28,18 @@ const SLOW_POLL: Duration = Duration::from_millis(500);
 /// How long the end waits for the removal, which happens anyway.
 const REMOVAL_WAIT: Duration = Duration::from_secs(3);
 
-pub(crate) async fn run(api: &Api, flags: &RunFlags) -> Result<ExitCode> {
+pub(crate) async fn run(target: MarathonTarget, flags: &RunFlags) -> Result<ExitCode> {
+    let (api, id) = (&Api::connect(target.clone()).await?, &flags.of.id);
     let console = Console::of(&flags.program, true)?;
     let wishes = wishes(console, flags)?;
+    if let Some(name) = crate::here::tool(id)
+        && api.rows(id).await?.is_empty()
+    {
+        let tool = Tool { name: name.to_owned(), is_alone: flags.no_deps };
+        Box::pin(super::deploy::run(target, DeployFlags::for_tool(tool)?)).await?;
+    }
     let mut signals = Signals::catch()?;
-    let path = format!("{ONE_OFFS_PATH}{}", flags.of.id);
+    let path = format!("{ONE_OFFS_PATH}{id}");
     let job: Job = serde_json::from_slice(&api.client.send(Method::POST, &path, &wishes).await?)?;
     let job = PathId::parse(&job.id)?;
     let status = Box::pin(attend(api, &job, console, &mut signals)).await;

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::pin::pin;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use bytes::BytesMut;
 use futures_util::stream::{self, FuturesUnordered};
 use futures_util::{StreamExt as _, TryStreamExt as _};
@@ -21,6 +21,11 @@ const PIECE: usize = 256 << 10;
 
 pub(crate) async fn run(api: &Api, flags: &ForwardFlags) -> Result<()> {
     let (id, mut listeners) = (&flags.of.id, Vec::new());
+    // Otherwise only the first connection would show that.
+    ensure!(
+        !api.is_viewer().await?,
+        "forwarding a port of {id} needs the right to open a terminal there, but you are a viewer; ask for the role `deployer`"
+    );
     find(api, flags).await?;
     for &(local, port) in &flags.ports {
         let address = SocketAddr::new(flags.address, local);

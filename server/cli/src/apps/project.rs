@@ -18,11 +18,12 @@ use super::content::Release;
 use super::definition::Definition;
 use super::jobs::deploy::{self as jobs, warn_of_others};
 use super::order::Order;
+use super::report::{Action, Change};
 use super::wait::{Wait, summary};
 use super::{Api, Interrupted, data, deploy, diff};
 use crate::client::Failure;
 use crate::flags::DeployFlags;
-use crate::output::{GREEN, note, paint, print};
+use crate::output::{GREEN, note, paint};
 
 /// What goes with the definition of a group.
 #[derive(Default)]
@@ -34,6 +35,10 @@ pub(super) struct Extras {
     pub(super) secrets: BTreeMap<String, Vec<u8>>,
     pub(super) snapshots: BTreeMap<String, wire::projects::SnapshotChoice>,
     pub(super) source: Option<Source>,
+    /// Whether the apps and jobs that the definition lacks stay.
+    pub(super) is_partial: bool,
+    /// Whether each service gets one line, in place of its diff.
+    pub(super) is_brief: bool,
 }
 
 /// What there is at `id` beside apps.
@@ -58,10 +63,11 @@ pub(super) async fn deploy(
     extras: Extras,
     flags: &DeployFlags,
     release: &Release<'_>,
-) -> Result<()> {
+) -> Result<Vec<Change>> {
     let id = &definition.parts[0].id;
     let jobs = Box::pin(jobs::Plan::unchecked(api, definition.jobs())).await?;
-    let migrations = extras.migrations.clone();
+    let (migrations, is_partial, is_brief) =
+        (extras.migrations.clone(), extras.is_partial, extras.is_brief);
     let body = json!(posted(definition, extras));
     let dry_run = format!("{PATH}{id}?dryRun=true");
     let plan = api.client.read::<Plan>(Method::PUT, &dry_run, serde_json::to_vec(&body)?).await;
@@ -71,9 +77,11 @@ pub(super) async fn deploy(
     }
     let choice = flags.data.choice();
     data::check(&plan.left_behind, choice)?;
-    Box::pin(deploy::warn_of_definition(api, definition)).await;
-    let (text, files) =
-        (describe(definition, &plan, flags), Box::pin(release.file_diffs(definition, flags)).await);
+    Box::pin(deploy::check_meaning(api, definition, flags)).await?;
+    let changes = changes(&plan, &jobs);
+    let text =
+        if is_brief { summarize(&changes, &plan) } else { describe(definition, &plan, flags) };
+    let files = Box::pin(release.file_diffs(definition, flags)).await;
     if flags.dry_run {
         deploy::check_pushed(definition)?;
     } else {
@@ -83,36 +91,72 @@ pub(super) async fn deploy(
         files.lines().for_each(note);
         Box::pin(release.settle(definition, &flags.folders)).await?;
     }
-    jobs.tell(flags)?;
+    if is_brief {
+        jobs.tell_doubts()
+    } else {
+        jobs.tell(flags)?
+    }
     let is_meant = |job: &str| {
         definition.parts.iter().any(|it| it.id.as_str() == job)
             || plan.jobs.iter().any(|it| it.id == job)
     };
-    warn_of_others(api, id, is_meant).await;
+    if !is_partial {
+        warn_of_others(api, id, is_meant).await;
+    }
     if plan.apps.is_empty() {
         note(&format!("No app of {id} changes."));
     }
     if !flags.dry_run && !text.is_empty() {
         note(&text);
     }
-    let changes = |app: &str| plan.apps.iter().any(|it| it.id == app);
+    let is_changed = |app: &str| plan.apps.iter().any(|it| it.id == app);
     Box::pin(data::tell(api, definition, release, (&plan.left_behind, choice))).await;
-    Box::pin(deploy::warn_of_room(api, definition, &changes)).await;
+    Box::pin(deploy::warn_of_room(api, definition, &is_changed)).await;
     if flags.dry_run {
-        return print(&(text + &files));
+        return flags.print(&(text + &files)).map(|()| changes);
     }
     if plan.is_empty {
-        return Box::pin(join(api, definition, flags, None)).await;
+        return Box::pin(join(api, definition, flags, None)).await.map(|()| changes);
     }
     let path = format!("{PATH}{id}?force={}{}", flags.force, data::parameter(api, choice));
     let order = Order::new(Method::PUT, path).with(&body);
     let deployment = order.send(api, id).await?;
-    jobs.tell_outlooks(api).await;
-    Box::pin(follow(api, definition, flags, (&plan, &migrations), &deployment)).await
+    jobs.tell_outlooks(api, is_brief).await;
+    Box::pin(follow(api, definition, flags, (&plan, &migrations, is_brief), &deployment)).await?;
+    Ok(changes)
+}
+
+fn changes(plan: &Plan, jobs: &jobs::Plan) -> Vec<Change> {
+    let mut all = Vec::from_iter(plan.apps.iter().map(|app| match app.kind {
+        Create | Delete => Change::of(&app.id, app.kind, &[]),
+        _ if app.diff.is_empty() => {
+            Change::new(&app.id, if app.kept > 0 { Action::Start } else { Action::Restart })
+        }
+        kind => Change::of(&app.id, kind, &app.diff),
+    }));
+    let job = |id: &str, action| Change { is_job: true, ..Change::new(id, action) };
+    all.extend(jobs.changes());
+    all.extend(
+        plan.jobs.iter().filter(|it| it.kind == Delete).map(|it| job(&it.id, Action::Destroy)),
+    );
+    for id in &plan.runs {
+        match all.iter_mut().find(|it| it.is_job && it.id == *id) {
+            Some(change) => change.runs = true,
+            None => all.push(Change { runs: true, ..job(id, Action::Run) }),
+        }
+    }
+    all
+}
+
+fn summarize(changes: &[Change], plan: &Plan) -> String {
+    let secrets = Vec::from_iter(plan.secrets.iter().map(|it| it.id.as_str())).join(", ");
+    let secrets = (!secrets.is_empty())
+        .then(|| format!("set secrets: {}\n", wording::format::clipped(&secrets, 500)));
+    changes.iter().map(Change::line).chain(secrets).collect()
 }
 
 fn posted(definition: &Definition, extras: Extras) -> Posted {
-    let Extras { run, secrets, snapshots, source, .. } = extras;
+    let Extras { run, secrets, snapshots, source, is_partial, .. } = extras;
     // As with `apps`, a file without the list leaves what there is.
     let has_jobs = definition.parts.iter().any(|it| definition.json_of(it)["jobs"].is_array());
     Posted {
@@ -122,6 +166,7 @@ fn posted(definition: &Definition, extras: Extras) -> Posted {
         secrets: secrets.into_iter().map(|(path, it)| (path, BASE64_STANDARD.encode(it))).collect(),
         snapshots,
         source,
+        partial: is_partial,
         ..Posted::default()
     }
 }
@@ -182,7 +227,7 @@ async fn follow(
     api: &Api,
     definition: &Definition,
     flags: &DeployFlags,
-    (plan, migrations): (&Plan, &[String]),
+    (plan, migrations, is_brief): (&Plan, &[String], bool),
     deployment: &str,
 ) -> Result<()> {
     if plan.apps.is_empty() && plan.runs.is_empty() {
@@ -193,13 +238,15 @@ async fn follow(
     // `Done` is about all services, as with `docker compose up --wait`. But a change is not taken back for another's fault.
     let services = definition.apps().filter(|it| definition.json_of(it)["service"].is_object());
     wait.apps.extend(services.filter(|_| !flags.rollback).map(|it| it.id.to_string()));
-    (wait.rolls_back, wait.gives_way) = (flags.rollback, true);
+    (wait.rolls_back, wait.gives_way, wait.is_brief) = (flags.rollback, true, is_brief);
     let outcome = wait.join(Some(deployment)).await;
     if flags.waiting.detach || outcome.as_ref().is_err_and(|it| it.is::<Interrupted>()) {
         return outcome;
     }
     // Scripts read the addresses from standard output, so a migration that has succeeded keeps its output to its log.
-    for job in plan.runs.iter().filter(|it| outcome.is_err() || !migrations.contains(it)) {
+    let is_shown =
+        |job: &&String| outcome.is_err() || !(migrations.contains(job) || flags.keeps_stdout());
+    for job in plan.runs.iter().filter(is_shown) {
         let shown =
             Box::pin(super::jobs::print_run_for(api, &PathId::parse(job)?, deployment)).await;
         if let (Err(error), Ok(())) = (shown, &outcome) {

@@ -1,4 +1,6 @@
-//! `ekiden app list`, `status`, `get` and `history`, `ekiden top` and `ekiden status`.
+//! `ekiden app list`, `status`, `get` and `history`, `ekiden ls`, `ekiden top` and `ekiden status`.
+
+use std::collections::BTreeMap;
 
 use anyhow::Result;
 use model::PathId;
@@ -23,8 +25,27 @@ pub(super) async fn list(api: &Api, id: &PathId, is_quiet: bool, format: Format)
     print(&format.show(rows.as_slice(), tables::apps)?)
 }
 
+/// `ekiden ls`.
+pub(crate) async fn projects(api: &Api, format: Format) -> Result<()> {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for row in api.rows(&PathId::root()).await? {
+        if let Some(group) = PathId::parse(&row.id)?.parent().filter(|it| !it.is_root()) {
+            groups.entry(group.to_string()).or_default().push(row);
+        }
+    }
+    let all = Vec::from_iter(groups.into_iter().map(|(id, rows)| tables::Project::new(id, &rows)));
+    print(&format.show(all.as_slice(), tables::projects)?)
+}
+
 pub(super) async fn status(api: &Api, id: &PathId, format: Format) -> Result<()> {
-    let (detail, attention) = (api.detail(id).await?, api.attention(id).await?);
+    let ((kind, rows), attention) = (api.find(id).await?, api.attention(id).await?);
+    if kind == Kind::Group {
+        let json = json!({"apps": rows, "attention": attention});
+        return print(
+            &format.show(&json, |_| tables::apps(&rows) + &causes::all(&attention, now_ms()))?,
+        );
+    }
+    let detail = api.detail(id).await?;
     let refusals = network::refusals(api, id).await?;
     let json = json!({"app": detail.row, "instances": detail.instances, "addresses": detail.addresses, "refusals": refusals, "attention": attention});
     print(&format.show(&json, |_| {

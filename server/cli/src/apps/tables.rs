@@ -30,9 +30,60 @@ fn tone(status: AppStatus) -> Style {
     match status {
         AppStatus::Running => GREEN,
         AppStatus::Deploying | AppStatus::Waiting => YELLOW,
-        AppStatus::Delayed => RED,
-        AppStatus::Suspended | AppStatus::Asleep | AppStatus::Ended | AppStatus::Unscheduled => DIM,
+        AppStatus::Delayed | AppStatus::Unscheduled => RED,
+        AppStatus::Suspended | AppStatus::Asleep | AppStatus::Ended => DIM,
     }
+}
+
+/// A group that has apps directly in it.
+#[derive(serde::Serialize)]
+pub(super) struct Project {
+    id: String,
+    is_compose: bool,
+    apps: usize,
+    running: u32,
+    wanted: u32,
+    /// `running`, `deploying`, `troubled`, `asleep` or `stopped`.
+    status: &'static str,
+}
+
+impl Project {
+    pub(super) fn new(id: String, rows: &[AppRow]) -> Self {
+        let has = |status| rows.iter().any(|it| it.status == status);
+        let running = rows.iter().map(|it| it.tally.running).sum();
+        let wanted = rows.iter().map(|it| it.tally.wanted.saturating_sub(it.tally.ended)).sum();
+        let status = match () {
+            () if rows.iter().any(|it| it.concern.is_some()) => "troubled",
+            () if rows.iter().any(|it| it.step.is_some()) || running < wanted => "deploying",
+            () if running > 0 => "running",
+            () if has(AppStatus::Asleep) => "asleep",
+            () => "stopped",
+        };
+        Self {
+            id,
+            is_compose: rows.iter().any(|it| it.service.is_some()),
+            apps: rows.len(),
+            running,
+            wanted,
+            status,
+        }
+    }
+}
+
+pub(super) fn projects(all: &[Project]) -> String {
+    let row = |it: &Project| {
+        let status =
+            if it.status == "troubled" { (RED, it.status.to_owned()) } else { plain(it.status) };
+        let kind = if it.is_compose { "compose" } else { "group" };
+        [
+            plain(&it.id),
+            status,
+            plain(it.apps.to_string()),
+            plain(format!("{}/{}", it.running, it.wanted)),
+            plain(kind),
+        ]
+    };
+    styled(["ID", "STATUS", "APPS", "RUNNING", "KIND"], all.iter().map(row))
 }
 
 pub(super) fn apps(rows: &[AppRow]) -> String {

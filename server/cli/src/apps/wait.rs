@@ -46,6 +46,8 @@ pub(super) struct Wait<'a> {
     pub(super) rolls_back: bool,
     /// Whether it is for a project, whose next deploy replaces a failing deployment by itself.
     pub(super) gives_way: bool,
+    /// Whether a log gets a line only now and then, rather than for each change.
+    pub(super) is_brief: bool,
 }
 
 impl<'a> Wait<'a> {
@@ -57,6 +59,7 @@ impl<'a> Wait<'a> {
             apps: [scope.to_string()].into(),
             rolls_back: false,
             gives_way: false,
+            is_brief: false,
         }
     }
 
@@ -174,7 +177,13 @@ impl<'a> Wait<'a> {
                         return Err(error.context("the deployment goes on, but cannot be watched"));
                     }
                 };
-                progress.show(format!("{}: {state}", self.scope), start.elapsed().as_secs());
+                let (text, seconds) =
+                    (format!("{}: {state}", self.scope), start.elapsed().as_secs());
+                if self.is_brief {
+                    progress.show_seldom(text, seconds)
+                } else {
+                    progress.show(text, seconds)
+                }
                 sleep(POLL).await;
             }
         };

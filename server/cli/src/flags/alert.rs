@@ -17,7 +17,7 @@ pub enum AlertCommand {
     #[command(alias = "ls")]
     List {
         /// Only those that touch this app, job or group.
-        #[arg(default_value = "/", value_parser = PathId::parse)]
+        #[arg(default_value = "/", value_parser = crate::here::id)]
         id: PathId,
         /// How far back the list goes.
         #[arg(long, value_name = "DURATION", default_value = "1d", value_parser = seconds)]
@@ -87,13 +87,13 @@ pub struct ReceiverFlags {
     #[arg(long, value_parser = PossibleValuesParser::new(Kind::ALL.map(Kind::name)).try_map(named::<Kind>))]
     pub(crate) kind: Option<Kind>,
     /// A file with the SMTP password, a token, or the key that signs requests; `-` is standard input.
-    #[arg(long, alias = "secret_file", value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     pub(crate) secret_file: Option<PathBuf>,
     /// A further header as `Name: value`, or `@FILE` with such lines. They replace the earlier ones, and `''` removes those.
     #[arg(long, value_name = "HEADER")]
     pub(crate) header: Option<Vec<String>>,
     /// The receiver's own certificate, or that of a private authority which has signed it.
-    #[arg(long, alias = "receiver_ca", value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     pub(crate) receiver_ca: Option<PathBuf>,
     /// The sender of mail. By default it is the SMTP user.
     #[arg(long, value_name = "ADDRESS")]
@@ -114,7 +114,7 @@ pub struct ReceiverFlags {
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) logs: Option<bool>,
     /// The address of the application console, for links. By default it is that of the leader.
-    #[arg(long, alias = "console_url", value_name = "URL")]
+    #[arg(long, value_name = "URL")]
     pub(crate) console_url: Option<String>,
 }
 

@@ -38,7 +38,7 @@ pub struct CaFlags {
 
 // The TLS options that a CLI command uses to connect. This is not a doc comment, because clap would show it as the
 // command's help.
-#[derive(Debug, Default, Args)]
+#[derive(Debug, Clone, Default, Args)]
 pub(crate) struct ClientTls {
     /// Connects with TLS, using this folder, which `ekiden ca` has created.
     #[arg(long = "ssl_dir", global = true, help_heading = "Cluster", env = "EKIDEN_SSL_DIR")]

@@ -77,7 +77,7 @@ pub enum ClusterCommand {
         /// The file that `ekiden backup` wrote, or the work directory of an agent that keeps the masters' backup.
         file: PathBuf,
         /// The recovery key, for an agent's backup. The variable `EKIDEN_RECOVERY_KEY` may have it instead.
-        #[arg(long, alias = "key_file", value_name = "FILE")]
+        #[arg(long, value_name = "FILE")]
         key_file: Option<PathBuf>,
         /// The master's work directory, which must not hold data yet; by default that in this machine's settings.
         #[arg(long)]
@@ -130,7 +130,7 @@ fn master_number(text: &str) -> Result<u8, String> {
 }
 
 // The cluster that a command is for. Not a doc comment, because clap would show it as the command's help.
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub struct Target {
     /// Masters to ask: `HOST:PORT,…` or `zk://…`. Otherwise EKIDEN_URL, MESOS_MASTER, `ekiden login` or /etc/mesos/zk
     /// names the cluster, or else it is 127.0.0.1.
@@ -144,7 +144,7 @@ pub struct Target {
 }
 
 // The same for a command that asks Marathon.
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub struct MarathonTarget {
     #[command(flatten)]
     pub(crate) target: Target,

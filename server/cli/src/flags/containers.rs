@@ -68,7 +68,7 @@ pub struct RunFlags {
     /// Removes the container afterwards, which happens anyway.
     #[arg(long)]
     pub rm: bool,
-    /// Starts no other service, which never happens.
+    /// Deploys no other service, which happens only for a tool of a profile.
     #[arg(long)]
     pub no_deps: bool,
     /// The arguments of the entry point, or the program if there is none. By default the app's own.

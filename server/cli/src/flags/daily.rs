@@ -3,17 +3,15 @@
 //! An argument named `id` is completed with the ids of the cluster's apps. The structs have no doc comments, because
 //! clap would show them as the help of a command.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use host::duration::FlagDuration;
 use model::{PathId, Timestamp};
-use wire::volumes::DataChoice;
 
 use super::containers::{CpFlags, ExecFlags, ForwardFlags, RunFlags};
 use super::{
-    ContextCommand, Format, ImageCommand, ImageFlags, JobCommand, LoginFlags, MarathonTarget,
+    ContextCommand, DeployFlags, Format, ImageCommand, JobCommand, LoginFlags, MarathonTarget,
     whole_number,
 };
 
@@ -50,7 +48,14 @@ pub enum DailyCommand {
         #[command(flatten)]
         target: MarathonTarget,
     },
-    /// Lists, inspects, scales, restarts, rolls back and destroys apps and pods.
+    /// Lists the projects and the other groups, each with how many of its instances run.
+    Ls {
+        #[command(flatten)]
+        format: Format,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Lists, inspects, scales, stops, restarts, rolls back and destroys apps and pods.
     App {
         #[command(subcommand)]
         command: AppCommand,
@@ -124,7 +129,7 @@ pub enum DailyCommand {
     /// Shows the CPU and memory that apps really use, the busiest first.
     Top {
         /// A group, to show only its apps; or an app, to show its instances.
-        #[arg(default_value = "/", value_parser = PathId::parse)]
+        #[arg(default_value = "/", value_parser = crate::here::id)]
         id: PathId,
         #[command(flatten)]
         format: Format,
@@ -163,7 +168,7 @@ pub enum AppCommand {
     #[command(alias = "ls")]
     List {
         /// Shows only what is in this group.
-        #[arg(value_name = "GROUP", default_value = "/", value_parser = PathId::parse)]
+        #[arg(value_name = "GROUP", default_value = "/", value_parser = crate::here::id)]
         id: PathId,
         /// Prints only the ids.
         #[arg(long, short, conflicts_with = "json")]
@@ -171,7 +176,7 @@ pub enum AppCommand {
         #[command(flatten)]
         format: Format,
     },
-    /// Shows an app's instances, and what is wrong with it.
+    /// Shows an app's instances or a project's apps, and what is wrong with them.
     Status(Reading),
     /// Prints the definition of an app or a group, always as JSON. It can be deployed again.
     Get(Reading),
@@ -184,17 +189,21 @@ pub enum AppCommand {
         #[command(flatten)]
         flags: super::ScaleFlags,
     },
-    /// Replaces all instances with new ones.
-    Restart(Changing),
+    /// Replaces all instances of an app or a project with new ones, in the order of `depends_on`.
+    Restart(Acting),
+    /// Stops all instances of an app or a project, each after those that depend on it. Definitions and data stay.
+    Stop(Acting),
+    /// Starts a stopped app or project again, with as many instances as before.
+    Start(Acting),
     /// Returns an app or a group to what it was before its last update.
     Rollback {
         #[command(flatten)]
-        change: Changing,
+        change: Acting,
         /// Returns to this version of `ekiden app history` instead.
         #[arg(long, value_name = "VERSION", value_parser = Timestamp::parse)]
         to: Option<Timestamp>,
         /// Goes back even where an app would get older data, or none. Its present data stays where it is.
-        #[arg(long, alias = "start_empty")]
+        #[arg(long)]
         start_empty: bool,
     },
     /// Lets go of the machine that a service or a project is tied to by its paths.
@@ -226,15 +235,40 @@ pub enum AppCommand {
 
 #[derive(Debug, Args)]
 pub struct Subject {
-    /// The id, such as `/shop/web`.
-    #[arg(value_parser = PathId::parse)]
+    /// The id, such as `/shop/web`. In a project's folder, the name of a service will do.
+    #[arg(value_parser = crate::here::id)]
     pub id: PathId,
+}
+
+#[derive(Debug, Args)]
+pub struct Scope {
+    /// An id such as `/shop/web` or `/shop`. In a project's folder, the name of a service will do, and none means the project.
+    #[arg(value_parser = crate::here::id)]
+    id: Option<PathId>,
+}
+
+impl Scope {
+    /// What has been named, or else the project in the current folder.
+    pub(crate) fn id(&self) -> anyhow::Result<PathId> {
+        self.id.clone().map_or_else(crate::here::group, Ok)
+    }
+}
+
+#[derive(Debug, Args)]
+pub struct Acting {
+    #[command(flatten)]
+    pub of: Scope,
+    #[command(flatten)]
+    pub waiting: Waiting,
+    /// Replaces a deployment that is still running.
+    #[arg(long)]
+    pub force: bool,
 }
 
 #[derive(Debug, Args)]
 pub struct Reading {
     #[command(flatten)]
-    pub of: Subject,
+    pub of: Scope,
     #[command(flatten)]
     pub format: Format,
 }
@@ -269,93 +303,9 @@ pub struct Waiting {
 }
 
 #[derive(Debug, Args)]
-pub struct DeployFlags {
-    /// The whole definition as JSON or YAML, or `-` for standard input. Of several compose files, later ones override earlier ones.
-    /// With a folder or nothing, the files are found as by `docker compose up`.
-    #[arg(value_name = "FILE")]
-    pub files: Vec<PathBuf>,
-    /// Lets people write `-f FILE`, as in other tools.
-    #[arg(short = 'f', hide = true, action = clap::ArgAction::Count)]
-    pub named_files: u8,
-    /// Checks the definition and prints what would change.
-    #[arg(long, alias = "dry_run")]
-    pub dry_run: bool,
-    /// Prints the values of the variables that change, and the lines of files.
-    #[arg(long, alias = "show_values")]
-    pub show_values: bool,
-    /// Replaces the image in the file. If there are several, name the app or the container. May be repeated.
-    #[arg(long, value_name = "[NAME=]IMAGE")]
-    pub image: Vec<String>,
-    #[command(flatten)]
-    pub images: ImageFlags,
-    #[command(flatten)]
-    pub folders: FolderFlags,
-    #[command(flatten)]
-    pub data: DataFlags,
-    /// Takes the change back if it fails or times out.
-    #[arg(long, conflicts_with = "detach")]
-    pub rollback: bool,
-    /// Replaces a deployment that is still running.
-    #[arg(long)]
-    pub force: bool,
-    #[command(flatten)]
-    pub waiting: Waiting,
-    #[command(flatten)]
-    pub compose: ComposeFlags,
-}
-
-/// What a deploy does where a program would start empty beside its data.
-#[derive(Debug, Clone, Copy, Default, Args)]
-pub struct DataFlags {
-    /// Takes the data of a renamed app, project, volume or folder along to its new name.
-    #[arg(long, alias = "keep_data", conflicts_with = "start_empty")]
-    keep_data: bool,
-    /// Starts a renamed app, project, volume or folder empty. Its data stays under the old name.
-    #[arg(long, alias = "start_empty")]
-    start_empty: bool,
-}
-
-impl DataFlags {
-    pub fn choice(self) -> DataChoice {
-        match self {
-            Self { keep_data: true, .. } => DataChoice::Keep,
-            Self { start_empty: true, .. } => DataChoice::Empty,
-            Self { .. } => DataChoice::Refuse,
-        }
-    }
-}
-
-/// What a deploy does to folders that programs have written to.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
-pub struct FolderFlags {
-    /// Says for good that this writable folder holds data: once a program has written to it, no deploy changes it. May be repeated.
-    #[arg(long, value_name = "PATH")]
-    pub keep: Vec<String>,
-    /// Says for good that this writable folder holds source: each deploy brings your changes into it. May be repeated.
-    #[arg(long, value_name = "PATH")]
-    pub sync: Vec<String>,
-    /// In folders with --sync, replaces the files that both you and the program have changed, without asking.
-    #[arg(long)]
-    pub overwrite: bool,
-}
-
-#[derive(Debug, Default, PartialEq, Eq, Args)]
-pub struct ComposeFlags {
-    /// The group for a compose file, such as `shop` or `/team/shop`. By default its `name`, or that of its folder.
-    #[arg(long, short, alias = "project_name", value_name = "GROUP", value_parser = PathId::parse)]
-    pub project_name: Option<PathId>,
-    /// Variables for a compose file, in place of the `.env` beside it. May be repeated.
-    #[arg(long, alias = "env_file", value_name = "FILE")]
-    pub env_file: Vec<PathBuf>,
-    /// Also deploys the compose services with this profile. May be repeated.
-    #[arg(long, value_name = "NAME")]
-    pub profile: Vec<String>,
-}
-
-#[derive(Debug, Args)]
 pub struct LogsFlags {
     #[command(flatten)]
-    pub of: Subject,
+    pub of: Scope,
     /// Goes on with new lines, also through upgrades and failovers.
     #[arg(long, short)]
     pub follow: bool,
@@ -395,11 +345,10 @@ fn tail(text: &str) -> Result<Tail, String> {
     (text != "all").then(|| whole_number(text, 0..=1_000_000)).transpose().map(Tail)
 }
 
-/// Takes the short units of other tools, and those of Mesos.
+/// Also takes bare seconds, and sums such as `1h30m`.
 pub(super) fn duration(text: &str) -> Result<Duration, &'static str> {
     let single = |text: &str| {
-        let spellings = ["", "secs", "ecs", "ins", "rs", "ays"].map(|rest| format!("{text}{rest}"));
-        spellings.iter().find_map(|it| Some(it.parse::<FlagDuration>().ok()?.0))
+        Some(text.parse().or_else(|_| format!("{text}s").parse::<FlagDuration>()).ok()?.0)
     };
     let mut parts = text.split_inclusive(char::is_alphabetic);
     single(text)

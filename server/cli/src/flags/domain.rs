@@ -16,7 +16,7 @@ pub enum DomainCommand {
     #[command(alias = "ls")]
     List {
         /// Only those of this app or group.
-        #[arg(default_value = "/", value_parser = PathId::parse)]
+        #[arg(default_value = "/", value_parser = crate::here::id)]
         id: PathId,
         #[command(flatten)]
         format: Format,
@@ -70,23 +70,23 @@ pub struct AddFlags {
     #[arg(value_parser = Name::parse)]
     pub(crate) domain: Name,
     /// The app or pod.
-    #[arg(value_parser = PathId::parse)]
+    #[arg(value_parser = crate::here::id)]
     pub(crate) id: PathId,
     /// Any port on which the container listens. By default it is the first that the app declares.
     #[arg(long)]
     pub(crate) port: Option<u16>,
     /// In place of --port: which of the app's ports it is, counted from 0.
-    #[arg(long, alias = "port_index", value_name = "INDEX", conflicts_with = "port")]
+    #[arg(long, value_name = "INDEX", conflicts_with = "port")]
     pub(crate) port_index: Option<usize>,
     /// `auto` orders and renews a certificate, `own` uses an uploaded one, and `none` needs none. A new domain gets
     /// `auto`, and any other keeps what it has.
     #[arg(long, value_parser = https)]
     pub(crate) https: Option<Https>,
     /// Uploads these PEM files, and means --https own.
-    #[arg(long, value_name = "FILE", value_delimiter = ',', conflicts_with_all = ["https", "agree_to_terms"])]
+    #[arg(long, value_name = "FILE", value_delimiter = ',', conflicts_with = "agree_to_terms")]
     pub(crate) certificate: Vec<PathBuf>,
     /// Serves HTTP too, rather than redirecting it.
-    #[arg(long, alias = "no_redirect")]
+    #[arg(long)]
     pub(crate) no_redirect: bool,
     /// The name leads to a proxy in front of the balancers, and is not checked.
     #[arg(long)]
@@ -136,10 +136,10 @@ pub(crate) struct RouteFlags {
     #[arg(long, value_name = "NETWORK", value_delimiter = ',')]
     pub(crate) allow: Option<Vec<String>>,
     /// Passes requests on without the domain's path.
-    #[arg(long, alias = "strip_prefix")]
+    #[arg(long)]
     pub(crate) strip_prefix: bool,
     /// The most requests a minute from one address.
-    #[arg(long, alias = "rate_limit", value_name = "REQUESTS")]
+    #[arg(long, value_name = "REQUESTS")]
     pub(crate) rate_limit: Option<NonZeroU32>,
     /// Shows visitors this notice in place of the app.
     #[arg(long, value_name = "TEXT")]
@@ -152,7 +152,7 @@ pub(crate) struct RouteFlags {
 #[derive(Debug, Args)]
 pub(crate) struct AuthorityFlags {
     /// Agrees to the authority's terms of service, so that certificates are ordered for all domains.
-    #[arg(long, alias = "agree_to_terms")]
+    #[arg(long)]
     pub(crate) agree_to_terms: bool,
     /// Where the authority sends notices.
     #[arg(long, value_name = "ADDRESS")]
@@ -170,10 +170,10 @@ pub struct SettingsFlags {
     #[command(flatten)]
     pub(crate) authority: AuthorityFlags,
     /// Orders and renews no more certificates.
-    #[arg(long, alias = "no_authority", conflicts_with_all = ["agree_to_terms", "email", "directory", "root"])]
+    #[arg(long, conflicts_with_all = ["agree_to_terms", "email", "directory", "root"])]
     pub(crate) no_authority: bool,
     /// Where clients reach the balancers, behind NAT or another balancer. Without a value, at their own addresses.
-    #[arg(long, alias = "public_addresses", value_name = "ADDRESS", value_delimiter = ',', num_args = 0..)]
+    #[arg(long, value_name = "ADDRESS", value_delimiter = ',', num_args = 0..)]
     pub(crate) public_addresses: Option<Vec<IpAddr>>,
     #[command(flatten)]
     pub(crate) format: Format,

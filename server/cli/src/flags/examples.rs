@@ -36,6 +36,7 @@ mod tests {
         let others =
             [ZkFlags::augment_args(Command::new("zk")), CaFlags::augment_args(Command::new("ca"))];
         let program = with_examples(program.subcommands(others).no_binary_name(true));
+        let program = crate::flags::with_both_spellings(program);
         for command in program.get_subcommands().flat_map(|it| it.get_subcommands().chain([it])) {
             assert!(command.is_hide_set() || command.get_after_help().is_some(), "{command}");
         }

@@ -11,7 +11,7 @@ pub enum JobCommand {
     #[command(alias = "ls")]
     List {
         /// A group, to show only its jobs; or a job, to show its runs.
-        #[arg(value_name = "ID", default_value = "/", value_parser = PathId::parse)]
+        #[arg(value_name = "ID", default_value = "/", value_parser = crate::here::id)]
         within: PathId,
         #[command(flatten)]
         format: Format,
@@ -69,6 +69,6 @@ pub enum JobCommand {
 #[derive(Debug, Args)]
 pub struct OfJob {
     /// The id, such as `/shop/export`.
-    #[arg(value_parser = PathId::parse)]
+    #[arg(value_parser = crate::here::id)]
     pub job: PathId,
 }

@@ -17,7 +17,7 @@ pub enum TokenCommand {
         #[arg(long = "for", default_value = "agent", value_parser = scope)]
         scope: Scope,
         /// How long it is valid, up to 365 days.
-        #[arg(long, alias = "valid_for", default_value = "24h", value_parser = super::daily::duration)]
+        #[arg(long, default_value = "24h", value_parser = super::daily::duration)]
         valid_for: Duration,
         #[command(flatten)]
         format: Format,

@@ -21,7 +21,7 @@ pub enum OffsiteCommand {
         #[arg(long, value_name = "DURATION", value_parser = |text: &str| super::volume::seconds(text, EVERY_SECONDS))]
         every: Option<u32>,
         /// Replaces the recovery key. The old key still opens the old backups, and only those.
-        #[arg(long, alias = "new_key")]
+        #[arg(long)]
         new_key: bool,
     },
     /// Shows the newest backup, and the volumes that have no snapshot there.

@@ -19,7 +19,7 @@ pub struct DownFlags {
     #[arg(long, short)]
     pub yes: bool,
     /// Prints what would be removed.
-    #[arg(long, alias = "dry_run")]
+    #[arg(long)]
     pub dry_run: bool,
     /// Replaces a deployment that is still running, also if it is not failing.
     #[arg(long)]
@@ -30,9 +30,9 @@ pub struct DownFlags {
 
 #[derive(Debug, Args)]
 pub struct SourceFlags {
-    /// The group of the project, such as `shop`.
+    /// The group of the project, such as `shop`. By default that of the compose file which `ekiden deploy` would find.
     #[arg(value_name = "GROUP", value_parser = PathId::parse)]
-    pub id: PathId,
+    pub id: Option<PathId>,
     /// The files of this version of `ekiden app history`, instead of the latest.
     #[arg(long, value_name = "VERSION", value_parser = Timestamp::parse)]
     pub at: Option<Timestamp>,

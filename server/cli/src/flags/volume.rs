@@ -52,7 +52,7 @@ pub enum VolumeCommand {
     #[command(alias = "ls")]
     List {
         /// An app or a group, to list only its volumes; or a volume, to list its snapshots.
-        #[arg(value_name = "/APP|VOLUME")]
+        #[arg(value_parser = crate::here::app_or_other, value_name = "/APP|VOLUME")]
         which: Option<String>,
         #[command(flatten)]
         format: Format,
@@ -87,7 +87,7 @@ pub enum VolumeCommand {
     #[command(rename_all = "snake_case")]
     Restore {
         /// The path of a named volume, the id of any volume or its beginning, or the id of an app with one instance.
-        #[arg(value_name = "VOLUME|/APP", required_unless_present = "all")]
+        #[arg(value_parser = crate::here::app_or_other, value_name = "VOLUME|/APP", required_unless_present = "all")]
         volume: Option<String>,
         /// Instead, every volume whose machine is lost, from its newest snapshot.
         #[arg(long, conflicts_with_all = ["volume", "snapshot", "app", "to", "together", "host", "no_wait"])]
@@ -117,10 +117,15 @@ pub enum VolumeCommand {
         #[arg(long)]
         machine_is_off: bool,
     },
-    /// Moves a volume to another agent, with all that mounts it and their other volumes.
+    /// Moves a volume to another agent, with all that mounts it and their other volumes. A project stands for all its volumes.
+    #[command(rename_all = "snake_case")]
     Move {
-        #[command(flatten)]
-        of: Lasting,
+        /// A volume, an app or a project. By default the project in the current folder.
+        #[arg(value_parser = crate::here::app_or_other, value_name = "VOLUME|/APP|/GROUP")]
+        volume: Option<String>,
+        /// Return once it has begun, instead of when it has ended.
+        #[arg(long)]
+        no_wait: bool,
         /// The host name of that agent, instead of any that has room.
         #[arg(long)]
         host: Option<String>,
@@ -185,7 +190,7 @@ fn mebibytes(text: &str) -> Result<u32, String> {
 #[derive(Debug, Args)]
 pub struct Chosen {
     /// The path of a named volume, the id of any volume or its beginning, or the id of an app with one instance.
-    #[arg(value_name = "VOLUME|/APP")]
+    #[arg(value_parser = crate::here::app_or_other, value_name = "VOLUME|/APP")]
     pub volume: String,
 }
 
@@ -202,13 +207,13 @@ pub struct Lasting {
 #[derive(Debug, Args)]
 #[command(rename_all = "snake_case")]
 pub struct Protect {
-    /// A named volume, or an app for all its volumes.
-    #[arg(value_name = "/PATH|/APP", required_unless_present = "default")]
+    /// A named volume, or an app or a project for all its volumes. By default the project in the current folder.
+    #[arg(value_parser = crate::here::app_or_other, value_name = "/PATH|/APP|/GROUP")]
     pub app: Option<String>,
     /// Instead, the protection that new volumes get from now on.
     #[arg(long, conflicts_with = "app")]
     pub default: bool,
-    /// The time between two snapshots, such as `15mins`. With `auto`, a volume gets one whenever it has changed; with
+    /// The time between two snapshots, such as `15m`. With `auto`, a volume gets one whenever it has changed; with
     /// `never`, only on request.
     #[arg(long, value_name = "DURATION", value_parser = schedule)]
     pub every: Option<Schedule>,
@@ -228,7 +233,7 @@ pub struct Protect {
     /// agent has lost the masters, so a lost quorum stops it too.
     #[arg(long, action = ArgAction::Set, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub restore_on_loss: Option<bool>,
-    /// How long a lost machine is waited for before that, such as `5mins` for a reboot, or `off`.
+    /// How long a lost machine is waited for before that, such as `5m` for a reboot, or `off`.
     #[arg(long, value_name = "DURATION", value_parser = limit)]
     pub restore_after: Option<Interval>,
     /// If that would lose the writes of more than this time, a person decides instead. `off` removes the limit.

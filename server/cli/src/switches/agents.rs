@@ -24,7 +24,10 @@ pub(super) async fn run(client: &Client, command: AgentsCommand) -> Result<Strin
     let (agent, state) = match command {
         AgentsCommand::List(format) => {
             return format.show(&agents, |agents| {
-                table(["ID", "HOST", "IP", "STATE", "CONNECTED", "TASKS"], agents.iter().map(row))
+                table(
+                    ["ID", "HOST", "IP", "STATE", "CONNECTED", "TASKS", "NAME"],
+                    agents.iter().map(row),
+                )
             });
         }
         AgentsCommand::Drain { name, max_grace_period, mark_gone, wait } => {
@@ -94,10 +97,13 @@ pub(super) fn is_named(machine: &MachineId, name: &str) -> bool {
     !name.is_empty() && (machine.hostname().eq_ignore_ascii_case(name) || machine.ip() == name)
 }
 
+fn is_meant(agent: &ListedAgent, name: &str) -> bool {
+    agent.id == name || agent.name.as_deref() == Some(name) || is_named(&agent.machine, name)
+}
+
 /// `name`, or else the address behind it if only that names an agent. An agent is often told its address as its name.
 async fn resolved(agents: &[ListedAgent], name: &str) -> String {
-    let is_known =
-        |name: &str| agents.iter().any(|it| it.id == name || is_named(&it.machine, name));
+    let is_known = |name: &str| agents.iter().any(|it| is_meant(it, name));
     let addresses =
         if is_known(name) { None } else { tokio::net::lookup_host((name, 0)).await.ok() };
     let mut ips = addresses.into_iter().flatten().map(|address| address.ip().to_string());
@@ -105,8 +111,7 @@ async fn resolved(agents: &[ListedAgent], name: &str) -> String {
 }
 
 fn find<'a>(agents: &'a [ListedAgent], name: &str) -> Result<&'a ListedAgent> {
-    let found: Vec<_> =
-        agents.iter().filter(|it| it.id == name || is_named(&it.machine, name)).collect();
+    let found: Vec<_> = agents.iter().filter(|it| is_meant(it, name)).collect();
     match found[..] {
         [agent] => Ok(agent),
         [] => bail!("there is no agent `{name}`; see `ekiden agents list`"),
@@ -160,12 +165,21 @@ async fn until_drained(client: &Client, id: &str) -> Result<AgentState> {
     }
 }
 
-fn row(agent: &ListedAgent) -> [String; 6] {
+fn row(agent: &ListedAgent) -> [String; 7] {
     let connected = if agent.connected { "yes" } else { "no" };
     let tasks = agent.tasks.map(|tasks| tasks.to_string()).unwrap_or_default();
     let (host, ip) = (agent.machine.hostname(), agent.machine.ip());
     let state = if agent.lost { "lost" } else { agent.state.name() };
-    [agent.id.as_str(), host, ip, state, connected, tasks.as_str()].map(str::to_owned)
+    [
+        agent.id.as_str(),
+        host,
+        ip,
+        state,
+        connected,
+        tasks.as_str(),
+        agent.name.as_deref().unwrap_or_default(),
+    ]
+    .map(str::to_owned)
 }
 
 #[cfg(test)]
@@ -181,6 +195,7 @@ pub(super) mod tests {
                     hostname: Some(host.to_owned()),
                     ip: Some(format!("10.0.0.{ip}")),
                 },
+                name: Some(format!("n{ip}")),
                 state: AgentState::Active,
                 connected: true,
                 lost: false,
@@ -200,7 +215,7 @@ pub(super) mod tests {
     #[test]
     fn a_name_must_match_exactly_one_agent() {
         let agents = agents();
-        for name in ["S2", "B", "10.0.0.2"] {
+        for name in ["S2", "B", "10.0.0.2", "n2"] {
             assert_eq!(find(&agents[..3], name).unwrap().id, "S2");
         }
         for (name, problem) in

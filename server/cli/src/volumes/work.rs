@@ -8,7 +8,7 @@ use http::Method;
 use tokio::time::Instant;
 use wire::volumes::{Activity, Copies, Move, Problem, Restore, State, Volume};
 
-use super::{choose_all, list, named, number_of, tables, url};
+use super::{choose_all, list, named, number_of, of_group, tables, url};
 use crate::Client;
 use crate::flags::Lasting;
 use crate::progress::Progress;
@@ -45,6 +45,9 @@ impl Work {
 
 pub(super) async fn begin(client: &Client, of: &Lasting, mut work: Work) -> Result<String> {
     let (all, which) = (list(client, None).await?, &of.chosen.volume);
+    if let (Work::Move(_), members @ [_, ..]) = (&work, &of_group(&all, which)[..]) {
+        return move_each(client, members, &work, of.no_wait).await;
+    }
     let mut chosen = choose_all(all.clone(), which)?;
     // One request covers the volumes that are mounted together, as far as the work does.
     match &mut work {
@@ -72,6 +75,28 @@ pub(super) async fn begin(client: &Client, of: &Lasting, mut work: Work) -> Resu
         said += &carry_out(client, &all, volume, &work, of.no_wait).await?;
     }
     Ok(said)
+}
+
+/// Moves the volumes of a project. One may have gone along with an earlier one.
+async fn move_each(
+    client: &Client,
+    members: &[&Volume],
+    work: &Work,
+    no_wait: bool,
+) -> Result<String> {
+    let (mut said, host) =
+        (Vec::new(), if let Work::Move(it) = work { it.host.as_ref() } else { None });
+    for member in members.iter().filter(|it| !it.id.is_empty() && host != Some(&it.host)) {
+        let all = list(client, None).await?;
+        if let Some(it) = all
+            .iter()
+            .find(|it| it.id == member.id && it.state.is_held() && it.copies.transfer.is_none())
+        {
+            said.push(carry_out(client, &all, it.clone(), work, no_wait).await?);
+        }
+    }
+    said.dedup();
+    Ok(if said.is_empty() { "No volume has to move.\n".to_owned() } else { said.concat() })
 }
 
 /// A program would otherwise start on data of two moments without anybody noticing. Lost volumes are restored together anyway.

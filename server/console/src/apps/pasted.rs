@@ -155,6 +155,7 @@ impl Planner<'_> {
             input.volumes = self.state.volumes.names_for(group);
             input.teams = self.teams.to_vec();
             input.reaches_containers = self.state.balancers_reach_containers();
+            input.has_traefik = has_traefik(self.state);
             input.ties = ties(self.state, group);
             Attempt { translation, open: self.open } = self.images.translate(&mut input);
         }
@@ -308,6 +309,11 @@ impl Planner<'_> {
     }
 }
 
+pub(super) fn has_traefik(state: &Snapshot) -> bool {
+    let workloads = state.apps.values().flat_map(|it| it.definition.spec.workloads());
+    workloads.filter_map(|it| it.image()).any(|it| compose::is_traefik(&it.image))
+}
+
 /// Only an agent can tell that a folder is still unwritten, and none is asked here. So every deployed one counts as written.
 pub(super) fn ties(state: &Snapshot, group: &PathId) -> Vec<Tie> {
     let specs = Vec::from_iter(state.present_specs().filter(|it| it.id().is_within(group)));
@@ -358,8 +364,8 @@ fn item(member: &Member, spec: &RunSpec) -> Item {
         id: member.id.to_string(),
         role: match member.kind {
             Kind::App => Role::App,
-            Kind::Once if member.is_awaited => Role::Step,
-            Kind::Once => Role::OnDemand,
+            Kind::Once | Kind::Step if member.is_awaited => Role::Step,
+            Kind::Once | Kind::Step | Kind::Manual => Role::OnDemand,
             Kind::Scheduled => Role::Scheduled(
                 member.definition["schedules"][0]["cron"].as_str().unwrap_or_default().to_owned(),
             ),

@@ -146,6 +146,27 @@ impl Folder {
         Ok(all)
     }
 
+    /// Whether `root` is the tree that was applied last.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn has(&self, store: &Store, root: Digest) -> io::Result<bool> {
+        Ok(Ledger::read(self, store)?.root == Some(root))
+    }
+
+    /// # Errors
+    /// If the disk has no room for what the tree would add, or fails.
+    pub fn check_room(&self, store: &Store, root: Digest) -> io::Result<()> {
+        let (old, new) = (Ledger::read(self, store)?, as_folder(store.tree(root)?));
+        let size = |entry: Option<&Entry>| match entry.map(|it| &it.kind) {
+            Some(Kind::File { size, .. }) => *size,
+            _ => 0,
+        };
+        let [before, after] = [&old.entries, &new.0]
+            .map(|all| changes(&old, &new).map(|it| size(all.get(it))).sum::<u64>());
+        if after > before { crate::store::check_room(&self.data, after - before) } else { Ok(()) }
+    }
+
     /// Makes these paths what the tree has there.
     ///
     /// # Errors

@@ -213,6 +213,26 @@ impl Store {
         Config::parse(&fs::read(self.blob(blob))?)
     }
 
+    /// Writes an image with this name as `docker save` would.
+    ///
+    /// # Errors
+    /// Unless `root` is here, and is an image; or if the stream fails.
+    pub fn save(&self, root: Digest, name: &str, to: &mut dyn Write) -> io::Result<()> {
+        let Manifest { config, layers, .. } = Manifest::parse(&read_root(root, &self.blob(root))?)?;
+        let (mut archive, path) =
+            (tar::Builder::new(to), |it: &Digest| format!("blobs/sha256/{}", it.hex()));
+        for digest in BTreeSet::from_iter(layers.iter().chain([&config]).map(|it| it.digest)) {
+            archive.append_file(path(&digest), &mut File::open(self.blob(digest))?)?;
+        }
+        let layers = Vec::from_iter(layers.iter().map(|it| path(&it.digest)));
+        let list = serde_json::json!([{"Config": path(&config.digest), "RepoTags": [name], "Layers": layers}]).to_string();
+        let mut header = tar::Header::new_gnu();
+        header.set_size(list.len() as u64);
+        header.set_mode(0o644);
+        archive.append_data(&mut header, "manifest.json", list.as_bytes())?;
+        archive.finish()
+    }
+
     /// Writes a bundle with what `gaps` lack. Blobs that are not here are left out.
     ///
     /// # Errors

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use indexmap::IndexSet;
 use model::content::Permissions;
+use model::text::decode_whole;
 
 use crate::lending::Lending;
 use crate::load::PROJECT_NAME;
@@ -40,6 +41,10 @@ pub(crate) struct Context<'a> {
     pub(crate) compose_files: IndexSet<String>,
     pub(crate) asked: IndexSet<String>,
     pub(crate) warnings: BTreeSet<Remark>,
+    /// The ids of the services that only `ekiden run` starts.
+    pub(crate) tools: BTreeSet<String>,
+    /// The services whose builds are being read for another's.
+    pub(crate) bases: Vec<String>,
     spent: usize,
 }
 
@@ -61,6 +66,8 @@ impl<'a> Context<'a> {
             compose_files: IndexSet::new(),
             asked,
             warnings,
+            tools: BTreeSet::new(),
+            bases: Vec::new(),
             spent: 0,
         }
     }
@@ -138,19 +145,12 @@ impl<'a> Context<'a> {
     }
 
     pub(crate) fn text(&mut self, path: &str, place: &Place) -> Result<String> {
-        decoded(&self.bytes(path, place)?, path, place)
+        decode_whole(&self.bytes(path, place)?)
+            .ok_or_else(|| place.has(Problem::NotText(path.to_owned())))
     }
 }
 
 /// The one spelling of `./data/` and `data`.
 pub(crate) fn tidied(path: &str) -> &str {
     path.trim_end_matches('/').trim_start_matches("./")
-}
-
-/// UTF-8, or what a byte-order mark says.
-pub(crate) fn decoded(bytes: &[u8], path: &str, place: &Place) -> Result<String> {
-    match encoding_rs::UTF_8.decode(bytes) {
-        (text, _, false) if !text.contains('\0') => Ok(text.into_owned()),
-        _ => Err(place.has(Problem::NotText(path.to_owned()))),
-    }
 }

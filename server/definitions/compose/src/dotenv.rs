@@ -16,14 +16,33 @@ pub(crate) fn read(
     all: &mut BTreeMap<String, String>,
     cx: &mut Context<'_>,
 ) -> Result<()> {
+    read_beside(&BTreeMap::new(), (path, is_raw), named_at, all, cx)
+}
+
+/// The same for a file of a service, whose values can use the service's `own` variables.
+pub(crate) fn read_beside(
+    own: &BTreeMap<String, String>,
+    (path, is_raw): (&str, bool),
+    named_at: &Place,
+    all: &mut BTreeMap<String, String>,
+    cx: &mut Context<'_>,
+) -> Result<()> {
     let malformed = |line| Place::new(path, line).has(Problem::Expected("NAME=\"value\""));
-    for Assignment { line, name, value } in
-        assignments(&cx.text(path, named_at)?, is_raw).map_err(malformed)?
-    {
+    let (text, is_malformed) = model::text::decode(&cx.bytes(path, named_at)?);
+    if text.contains('\0') {
+        return Err(Place::new(path, 0).has(Problem::NotUtf8));
+    }
+    for Assignment { line, name, value } in assignments(&text, is_raw).map_err(malformed)? {
         let place = Place::new(path, line);
+        // In a comment, another encoding does no harm.
+        if is_malformed
+            && value.iter().chain([&name]).any(|it| it.contains(char::REPLACEMENT_CHARACTER))
+        {
+            return Err(place.has(Problem::NotUtf8));
+        }
         let value = match value {
-            None => cx.variable(&name).cloned(),
-            Some(template) => Some(Filling::new(cx, &place, all).fill(&template)?),
+            None => cx.variable(&name).or(own.get(&name)).cloned(),
+            Some(template) => Some(Filling::new(cx, &place, [own, all]).fill(&template)?),
         };
         cx.spend(size_of::<(String, String)>() + value.as_ref().map_or(0, String::len), &place)?;
         all.extend(value.map(|it| (name, it)));

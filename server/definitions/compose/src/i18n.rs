@@ -131,8 +131,67 @@ impl Problem {
             ),
             Self::Misspelt(meant) => say!(
                 lang,
-                "is no key of a service; did you mean `{meant}`?",
-                "不是服务的键；是否应为 `{meant}`？"
+                "is unknown; did you mean `{meant}`?",
+                "是未知的键；是否应为 `{meant}`？"
+            ),
+            Self::PartBesideGone(name) => say!(
+                lang,
+                "lacks the deployed service `{name}`, which would run on beside a renamed one; deploy the whole project first",
+                "缺少已部署的服务 `{name}`，它会与改名后的服务同时运行；请先部署整个项目"
+            ),
+            Self::PartWithNewVolume { service, volume } => say!(
+                lang,
+                "shares the volume `{volume}` with `{service}`, which does not mount it yet; deploy the whole project first",
+                "与 `{service}` 共用卷 `{volume}`，但后者尚未挂载该卷；请先部署整个项目"
+            ),
+            Self::NotUtf8 => say!(
+                lang,
+                "is not UTF-8; save the file as UTF-8",
+                "不是 UTF-8 文本；请将文件保存为 UTF-8"
+            ),
+            Self::Disagrees(other) => say!(
+                lang,
+                "disagrees with `{other}`; remove one of the two",
+                "与 `{other}` 不一致；请删除其中一个"
+            ),
+            Self::CodeFence => say!(
+                lang,
+                "remove the Markdown code fence: the lines with ```",
+                "请删除 Markdown 代码块标记，即带 ``` 的行"
+            ),
+            Self::NoBreakSpace => say!(
+                lang,
+                "has a no-break space; replace it with a plain one",
+                "含有不换行空格；请换成普通空格"
+            ),
+            Self::OtherWay(way) => way.text(lang),
+            Self::UnknownKey => say!(
+                lang,
+                "is no key of Compose that this version knows, and has no effect",
+                "不是此版本认识的 Compose 键，不起作用"
+            ),
+            Self::EndsAtSign(sign) => say!(
+                lang,
+                "ends at `{sign}`, as under Compose, since no shell reads it; write it as `sh -c '…'`",
+                "与 Compose 一样在 `{sign}` 处结束，因为没有 shell 解析它；请写成 `sh -c '…'`"
+            ),
+            Self::ShareOfDefault(percent) => {
+                let cpus = f64::from(*percent) / 1_000.0;
+                say!(
+                    lang,
+                    "means {cpus} CPUs, since a service without `cpus` reserves 0.1; set `cpus` to what an instance may use",
+                    "相当于 {cpus} 个 CPU，因为未设置 `cpus` 的服务只预留 0.1；请把 `cpus` 设为每个实例可用的数量"
+                )
+            }
+            Self::NoTraefik { lines, has_middlewares: false } => say!(
+                lang,
+                "no Traefik runs here to read this; give the service `{lines}` instead",
+                "这里没有运行 Traefik 来读取它；请改为给服务加上 `{lines}`"
+            ),
+            Self::NoTraefik { lines, has_middlewares: true } => say!(
+                lang,
+                "no Traefik runs here to read this; give the service `{lines}` instead, and each domain the `password` or `allow` of its middlewares",
+                "这里没有运行 Traefik 来读取它；请改为给服务加上 `{lines}`，并为每个域名设置与中间件对应的 `password` 或 `allow`"
             ),
             Self::UndeclaredInPlaceOf { name, present } => say!(
                 lang,

@@ -63,6 +63,16 @@ pub struct Build {
     pub options: Vec<String>,
     /// By their ids.
     pub secrets: Vec<(String, BuildSecret)>,
+    /// The builds of other services that its Dockerfile uses, by the names that it has for them.
+    pub bases: Vec<(String, Self)>,
+    /// Those for which it can be built; empty for any.
+    pub platforms: Vec<String>,
+}
+
+/// Whether this image is that of the proxy.
+pub fn is_traefik(image: &str) -> bool {
+    let name = Digest::split(image).0.rsplit('/').next().unwrap_or_default();
+    name.split(':').next() == Some("traefik")
 }
 
 /// Where a build gets a secret from.

@@ -33,8 +33,8 @@ pub(crate) fn import(document: &mut Node, origin: &Origin, cx: &mut Context<'_>)
         // Docker ignores these too.
         project.at("name")?;
         project.at("version")?;
-        let unread = item.unread().into_iter().chain(project.unread());
-        unread.for_each(|it| cx.warn(it, Problem::NoEffect));
+        crate::unread::account(item, "include", cx)?;
+        crate::unread::account(&project, "", cx)?;
     }
     Ok(())
 }

@@ -13,8 +13,8 @@ const EXAMPLE: Problem = Problem::Expected("${NAME} | ${NAME:-default} | $$");
 pub(crate) struct Filling<'a, 'b> {
     cx: &'a mut Context<'b>,
     place: &'a Place,
-    /// The variables from earlier lines of the same env file.
-    earlier: &'a BTreeMap<String, String>,
+    /// In an env file, the service's `environment`, and then the variables from earlier lines.
+    nearby: [&'a BTreeMap<String, String>; 2],
     /// Whether a password that the user has typed was among them.
     pub(crate) has_secret: bool,
 }
@@ -23,9 +23,9 @@ impl<'a, 'b> Filling<'a, 'b> {
     pub(crate) fn new(
         cx: &'a mut Context<'b>,
         place: &'a Place,
-        earlier: &'a BTreeMap<String, String>,
+        nearby: [&'a BTreeMap<String, String>; 2],
     ) -> Self {
-        Self { cx, place, earlier, has_secret: false }
+        Self { cx, place, nearby, has_secret: false }
     }
 
     pub(crate) fn fill(&mut self, template: &str) -> Result<String> {
@@ -37,7 +37,7 @@ impl Scope for Filling<'_, '_> {
     type Error = Remark;
 
     fn value(&mut self, name: &str, is_needed: bool) -> Result<Option<String>> {
-        let earlier = self.earlier.get(name);
+        let earlier = self.nearby.iter().find_map(|it| it.get(name));
         if earlier.is_none() && is_needed {
             self.cx.ask(name, self.place);
         }

@@ -29,9 +29,13 @@ mod project_name;
 mod remark;
 mod restarts;
 mod run_line;
+mod selection;
 mod service;
-mod spelling;
+mod shorthands;
 mod units;
+mod unread;
+mod ways;
+mod words;
 mod yaml;
 
 use std::collections::BTreeMap;
@@ -45,12 +49,13 @@ use self::context::Context;
 pub use self::deployed::{carried_volumes, has_unkept_volumes, task_of};
 pub use self::folders::{CLUTTER, Form, Mount, Summary, Writable, files_name, folder_name};
 pub use self::image::{
-    Build, BuildSecret, Policy, Resolved, Wanted, image_volumes, recorded_volumes,
+    Build, BuildSecret, Policy, Resolved, Wanted, image_volumes, is_traefik, recorded_volumes,
 };
 pub use self::layout::{Layout, Root, Stored, Use};
 pub use self::project::{Member, Project, Published};
 pub use self::remark::{Place, Problem, Remark};
-pub use self::service::Kind;
+pub use self::service::{Kind, id_of};
+pub use self::ways::Way;
 
 type Result<T> = std::result::Result<T, Remark>;
 
@@ -69,6 +74,14 @@ pub struct Input<'a> {
     pub answers: BTreeMap<String, String>,
     /// The profiles whose services run too.
     pub profiles: Vec<String>,
+    /// If there are any, only these services are deployed, with what they need.
+    pub only: Vec<String>,
+    /// The id of a service in a profile that is to become a job, for `ekiden run`.
+    pub tool: Option<String>,
+    /// Whether a misspelt key gets only a warning.
+    pub allows_unknown_keys: bool,
+    /// Whether some app of the cluster is Traefik.
+    pub has_traefik: bool,
     /// The group, if the user has chosen it.
     pub group: Option<PathId>,
     /// Otherwise the group is in this one, and has the project's name.
@@ -104,6 +117,10 @@ impl<'a> Input<'a> {
             env_files,
             answers,
             profiles,
+            only: Vec::new(),
+            tool: None,
+            allows_unknown_keys: false,
+            has_traefik: false,
             group: None,
             parent: PathId::root(),
             name: None,
@@ -160,6 +177,7 @@ pub struct Translation {
 pub fn translate(input: &Input<'_>) -> Translation {
     let mut cx = Context::new(input);
     let project = load::all(&mut cx).and_then(|root| project::read(&root, &mut cx));
+    let project = project.map_err(|error| yaml::explain(error, input));
     cx.finish(project)
 }
 
@@ -171,6 +189,16 @@ pub fn group(input: &Input<'_>) -> Result<PathId> {
     let mut cx = Context::new(input);
     let root = load::all(&mut cx)?;
     project::group(&cx).ok_or_else(|| root.place.has(Problem::NoName))
+}
+
+/// The names of all services and jobs in the files, each with whether it has a profile. Nothing else of them is read.
+///
+/// # Errors
+/// If the files cannot be loaded.
+pub fn services(input: &Input<'_>) -> Result<Vec<(String, bool)>> {
+    let root = load::all(&mut Context::new(input))?;
+    let all = root.members_at("services")?.into_iter();
+    Ok(all.map(|(name, it)| (name.to_owned(), it.has("profiles"))).collect())
 }
 
 /// The value of a setting such as `COMPOSE_FILE`, from the shell or else the env files. No compose file is read.

@@ -9,7 +9,8 @@ use crate::context::{Context, MAX_DEPTH, tidied};
 use crate::interpolation::Filling;
 use crate::node::{Node, Tag, Value};
 use crate::{
-    Place, Problem, Result, dotenv, include, lending, paths, project_name, run_line, yaml,
+    Place, Problem, Result, dotenv, include, lending, paths, project_name, run_line, shorthands,
+    unread, yaml,
 };
 
 pub(crate) const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
@@ -54,6 +55,9 @@ pub(crate) fn all(cx: &mut Context<'_>) -> Result<Node> {
     }
     name_project(&documents, cx)?;
     let mut root = stack(documents, &Origin::default(), cx)?;
+    shorthands::bind_folders(&mut root);
+    shorthands::name_externals(&mut root);
+    shorthands::add_steps(&mut root, cx)?;
     lending::resolve(&mut root, cx)?;
     Ok(root)
 }
@@ -90,6 +94,7 @@ pub(crate) fn documents_of(path: &Node, cx: &mut Context<'_>) -> Result<Vec<Node
 
 fn prepare_document(document: &mut Node, folder: &str, cx: &mut Context<'_>) -> Result<()> {
     prepare(document, "", cx)?;
+    shorthands::join_jobs(document)?;
     for build in document.each_mut("services").filter_map(|it| it.member_mut("build")) {
         spell_out_build(build)?;
     }
@@ -118,7 +123,7 @@ fn name_project(documents: &[Node], cx: &mut Context<'_>) -> Result<()> {
     let mut name = cx.input.name.clone();
     for document in documents {
         if let Some(node) = document.at("name")? {
-            name = Some(Filling::new(cx, &node.place, &BTreeMap::new()).fill(node.text()?)?);
+            name = Some(Filling::new(cx, &node.place, [&BTreeMap::new(); 2]).fill(node.text()?)?);
         }
     }
     let chosen = cx.input.group.as_ref().and_then(|it| it.name()).map(str::to_owned);
@@ -137,7 +142,7 @@ fn prepare(node: &mut Node, key: &str, cx: &mut Context<'_>) -> Result<()> {
         Value::Null => {}
         Value::Text(text) => {
             let none = BTreeMap::new();
-            let mut filling = Filling::new(cx, &node.place, &none);
+            let mut filling = Filling::new(cx, &node.place, [&none; 2]);
             *text = filling.fill(text)?;
             node.is_secret = filling.has_secret;
         }
@@ -151,7 +156,7 @@ fn prepare(node: &mut Node, key: &str, cx: &mut Context<'_>) -> Result<()> {
                 )?;
                 if let Value::List(items) = &member.value
                     && MAPS.contains(&&**name)
-                    && key.starts_with("services.")
+                    && ["services.", "jobs."].iter().any(|it| key.starts_with(it))
                 {
                     member.value = Value::Map(items.iter().map(pair).collect::<Result<_>>()?);
                 }
@@ -178,14 +183,14 @@ fn extend(service: &mut Node, document: &Node, depth: usize, cx: &mut Context<'_
         return Err(link.place.has(Problem::Cycle(name)));
     }
     let other = link.detail("file")?.map(|it| other_file(it, cx)).transpose()?;
-    link.unread().into_iter().for_each(|it| cx.warn(it, Problem::NoEffect));
+    unread::account(&link, "services.*.extends", cx)?;
     let document = other.as_ref().unwrap_or(document);
     let found = document.at("services")?.map_or(Ok(None), |it| it.member(&name))?;
     let mut base =
         found.ok_or_else(|| link.place.has(Problem::Unknown { name, list: "services" }))?.clone();
     cx.spend(base.weight(), &link.place)?;
     extend(&mut base, document, depth + 1, cx)?;
-    base.place = service.place.clone();
+    (base.place, base.part) = (service.place.clone(), service.part);
     merge(&mut base, std::mem::take(service), "");
     *service = base;
     Ok(())

@@ -21,7 +21,20 @@ pub(crate) struct Node {
     pub(crate) was_relative: bool,
     /// For an item of `volumes` that has come through `volumes_from`.
     pub(crate) loan: Option<Box<Loan>>,
+    /// For a member of `services`, where the file has it.
+    pub(crate) part: Part,
     is_read: Cell<bool>,
+}
+
+/// Jobs and steps are read as services are.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Part {
+    #[default]
+    Service,
+    /// Under `jobs`.
+    Job,
+    /// In a service's `pre_start`.
+    Step,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -166,7 +179,8 @@ impl Node {
         }
     }
 
-    fn children(&self) -> Vec<(Option<&str>, &Self)> {
+    /// Its members with their names, or its items. None counts as read for that.
+    pub(crate) fn children(&self) -> Vec<(Option<&str>, &Self)> {
         match &self.value {
             Value::Map(members) => members.iter().map(|(name, it)| (Some(&**name), it)).collect(),
             Value::List(items) => items.iter().map(|it| (None, it)).collect(),
@@ -180,22 +194,8 @@ impl Node {
         self.children().iter().for_each(|(_, it)| it.pass_over());
     }
 
-    /// The outermost members that nobody has read. Extensions are not meant to be.
-    pub(crate) fn unread(&self) -> Vec<&Self> {
-        let of_child = self.children().into_iter().flat_map(|(name, it)| {
-            match name.filter(|_| !it.is_read.get()) {
-                None => it.unread(),
-                Some(name) if name.starts_with("x-") && name != "x-ekiden" => Vec::new(),
-                Some(_) => vec![it],
-            }
-        });
-        of_child.collect()
-    }
-
-    /// Its own members that nothing has read, without the extensions.
-    pub(crate) fn unread_members(&self) -> impl Iterator<Item = (&str, &Self)> {
-        let members = self.children().into_iter().filter_map(|(name, it)| Some((name?, it)));
-        members.filter(|(name, it)| !it.is_read.get() && !name.starts_with("x-"))
+    pub(crate) fn is_read(&self) -> bool {
+        self.is_read.get()
     }
 
     /// The bytes that a copy takes.

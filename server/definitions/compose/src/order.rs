@@ -67,7 +67,7 @@ pub(crate) fn connect(
         })?;
         // Such a job is known to end, and that is the only sign of its start that a deployment can wait for.
         let ends = condition == Condition::Completed || other.kind == Kind::Once;
-        if other.kind.is_job() && (!ends || other.instances == 0) {
+        if other.kind.is_job() && (!ends || other.instances == 0 || other.kind == Kind::Manual) {
             // Waiting for its end instead could take for ever.
             cx.warn(at, Problem::OptionIgnored(name.to_owned()));
             continue;

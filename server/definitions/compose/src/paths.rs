@@ -56,6 +56,11 @@ pub(crate) fn rebase(document: &mut Node, folder: &str) {
         let files = document.each_mut(list).filter_map(|it| it.member_mut("file"));
         files.for_each(|it| shift(it, folder));
     }
+    for options in document.each_mut("volumes").filter_map(|it| it.member_mut("driver_opts")) {
+        if options.member_mut("o").is_some_and(|it| it.text().is_ok_and(|it| it.contains("bind"))) {
+            options.list_mut("device").iter_mut().for_each(|it| shift(it, folder));
+        }
+    }
     document.each_mut("services").for_each(|it| rebase_service(it, folder));
 }
 
@@ -73,6 +78,7 @@ fn rebase_service(service: &mut Node, folder: &str) {
         }
     }
     service.list_mut("volumes").iter_mut().for_each(|it| rebase_mount(it, folder));
+    service.list_mut("pre_start").iter_mut().for_each(|it| rebase_service(it, folder));
 }
 
 fn rebase_mount(item: &mut Node, folder: &str) {

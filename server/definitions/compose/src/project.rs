@@ -10,16 +10,14 @@ use wire::content::FolderPolicy;
 use wire::marathon::additions::SERVICE;
 use wire::projects::SnapshotChoice;
 
-use crate::context::{Context, MAX_SERVICES};
+use crate::context::Context;
 use crate::deployed::LABEL;
 use crate::load::PROJECT_NAME;
 use crate::node::Node;
 use crate::order::{self, Services};
 use crate::restarts::Restarts;
 use crate::service::{Service, id_of, lay_out, slug};
-use crate::{Kind, Place, Problem, Result, Wanted, folder_name, project_name};
-
-const PROFILES: &str = "COMPOSE_PROFILES";
+use crate::{Kind, Place, Problem, Result, Wanted, folder_name, project_name, selection, unread};
 
 /// What a compose file comes to.
 #[derive(Clone)]
@@ -27,6 +25,8 @@ pub struct Project {
     pub group: PathId,
     /// Each after those that it depends on.
     pub members: Vec<Member>,
+    /// The deployed services of the file that [`crate::Input::only`] leaves as they are.
+    pub others: Vec<String>,
     /// The values to store first, by their paths.
     pub secrets: BTreeMap<String, Vec<u8>>,
     /// What `x-ekiden` says of writable folders, by the names that those have in the cluster.
@@ -39,6 +39,8 @@ pub struct Project {
 #[derive(Debug, Clone)]
 pub struct Member {
     pub id: PathId,
+    /// As the file has it.
+    pub name: String,
     pub kind: Kind,
     /// Where its service is written.
     pub place: Place,
@@ -81,7 +83,8 @@ impl Project {
 
 pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     read_head(root)?;
-    let nodes = chosen(root, cx)?;
+    let needed = selection::needed(root, cx)?;
+    let nodes = selection::chosen(root, needed.as_ref(), cx)?;
     let (awaited, mut all) = (order::awaited(&nodes)?, Services::new());
     cx.layout = lay_out(&nodes, cx)?;
     let policies = policies(root, cx)?;
@@ -97,11 +100,12 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     nodes.iter().try_for_each(|(name, node)| order::connect(&id_of(name), node, &mut all, cx))?;
     all.retain(|_, it| it.instances > 0 || !it.kind.is_job());
     sleep(root, &mut all)?;
-    name_left_domains(root, &all, cx)?;
+    if needed.is_none() {
+        name_left_domains(root, &all, cx)?;
+    }
     let restarts = Restarts::read(&nodes)?;
-    nodes.iter().try_for_each(|(_, node)| crate::spelling::check(node))?;
     let snapshots = snapshots(root, cx)?;
-    root.unread().into_iter().for_each(|it| cx.warn(it, Problem::NoEffect));
+    unread::account(root, "", cx)?;
 
     let group = group(cx).ok_or_else(|| root.place.has(Problem::NoName))?;
     project_name::check(&group, cx)?;
@@ -114,11 +118,20 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
         .map(|it| member(it, &group, awaited.contains(&*it.id)))
         .collect::<Result<Vec<_>>>()?;
     restarts.mark(&mut members);
-    let secrets = std::mem::take(&mut cx.secrets)
-        .into_iter()
-        .map(|(name, value)| (within(&group, &name), value))
-        .collect();
-    Ok(Project { group, members, secrets, policies, snapshots })
+    // The services that stay as they are have been read too, since they decide what a shared folder becomes.
+    let is_needed = |id: &str| needed.as_ref().is_none_or(|it| it.contains(id));
+    let stay =
+        Vec::from_iter(members.extract_if(.., |it| !is_needed(it.id.name().unwrap_or_default())));
+    if needed.is_some() {
+        selection::check_part(root, &members, &stay, cx)?;
+    }
+    let is_used = |name: &String| {
+        needed.is_none() || all.values().any(|it| is_needed(&it.id) && it.secrets.contains(name))
+    };
+    let secrets = std::mem::take(&mut cx.secrets).into_iter().filter(|it| is_used(&it.0));
+    let secrets = secrets.map(|(name, value)| (within(&group, &name), value)).collect();
+    let others = all.keys().filter(|it| !is_needed(it)).cloned().collect();
+    Ok(Project { group, members, others, secrets, policies, snapshots })
 }
 
 /// Reads `x-ekiden: {sleep_after: 30m}`.
@@ -130,7 +143,7 @@ fn sleep(root: &Node, all: &mut Services) -> Result<()> {
             Kind::App if service.own.get("onEveryAgent").is_none() => {
                 service.task[SERVICE]["sleepAfterSeconds"] = seconds.into();
             }
-            Kind::App | Kind::Once => {}
+            Kind::App | Kind::Once | Kind::Step | Kind::Manual => {}
         }
     }
     Ok(())
@@ -183,7 +196,8 @@ fn snapshots(root: &Node, cx: &mut Context<'_>) -> Result<BTreeMap<String, Snaps
             }
         };
         let folder = || cx.layout.at(written).map(|it| folder_name(&it.path));
-        let name = cx.volumes.contains_key(written).then(|| written.to_owned()).or_else(folder);
+        let name = cx.volumes.iter().find(|(name, key)| *name == written || *key == written);
+        let name = name.map(|it| it.0.clone()).or_else(folder);
         match name {
             Some(name) => drop(all.insert(name, choice)),
             None => cx.warn(item, Problem::NoEffect),
@@ -200,32 +214,6 @@ fn read_head(root: &Node) -> Result<()> {
         root.at(list)?;
     }
     Ok(())
-}
-
-/// The services of the chosen profiles, those without any, and those that run already.
-fn chosen<'a>(root: &'a Node, cx: &mut Context<'_>) -> Result<Vec<(&'a str, &'a Node)>> {
-    let listed = cx.variable(PROFILES).filter(|_| cx.input.profiles.is_empty());
-    let mut active = BTreeSet::from_iter(cx.input.profiles.iter().cloned());
-    active.extend(listed.iter().flat_map(|it| it.split(',')).map(|it| it.trim().to_owned()));
-    let mut all = Vec::new();
-    for (name, node) in root.members_at("services")? {
-        let profiles = node.read("profiles", Node::words)?.unwrap_or_default();
-        cx.asked.extend((!profiles.is_empty()).then(|| PROFILES.to_owned()));
-        if profiles.is_empty()
-            || cx.input.member(&id_of(name)).is_some()
-            || active.contains("*")
-            || profiles.iter().any(|it| active.contains(it))
-        {
-            all.push((name, node));
-        } else {
-            cx.skip(node, Problem::OtherProfile);
-        }
-    }
-    match all.len() {
-        0 => Err(root.place.has(Problem::NoServices)),
-        1..=MAX_SERVICES => Ok(all),
-        count => Err(root.place.has(Problem::TooManyServices(count))),
-    }
 }
 
 pub(crate) fn group(cx: &Context<'_>) -> Option<PathId> {
@@ -258,6 +246,7 @@ fn member(service: &Service, group: &PathId, is_awaited: bool) -> Result<Member>
     }
     Ok(Member {
         id,
+        name: service.name.clone(),
         kind: *kind,
         place: place.clone(),
         is_awaited,

@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use wording::Lang;
 
+use crate::Way;
+
 /// Where something is written.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
@@ -75,6 +77,12 @@ pub enum Problem {
     },
     MissingFile(String),
     NotText(String),
+    /// A line of an env file is in another encoding.
+    NotUtf8,
+    /// This other key sets the same, to another value.
+    Disagrees(&'static str),
+    CodeFence,
+    NoBreakSpace,
     SecretSize,
     Unsupported,
     UnknownOption(String),
@@ -83,8 +91,28 @@ pub enum Problem {
     NoNetworkToShare(String),
     OpenQuote,
     ScheduleInSleep,
+    /// A part of the project is to be deployed, but the file lacks this deployed service.
+    PartBesideGone(String),
+    /// The same, but the file gives `service`, which would stay as it is, a volume of that part.
+    PartWithNewVolume {
+        service: String,
+        volume: String,
+    },
     // The warnings.
     NoEffect,
+    /// A key of the specification that has none, with what to do instead.
+    OtherWay(Way),
+    /// A key that the specification lacked when this version was made.
+    UnknownKey,
+    /// A command ends at this sign of the shell.
+    EndsAtSign(char),
+    /// This `cpu_percent` is one of the default reservation.
+    ShareOfDefault(u32),
+    /// `lines` are those of `x-ekiden` for the routers in a service's labels.
+    NoTraefik {
+        lines: String,
+        has_middlewares: bool,
+    },
     OptionIgnored(String),
     Unset(String),
     NotBuilt,

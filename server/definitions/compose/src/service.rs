@@ -15,6 +15,8 @@ mod mounts;
 mod network;
 pub(crate) mod options;
 mod ports;
+mod traefik;
+mod triggers;
 
 use std::collections::BTreeSet;
 
@@ -33,6 +35,8 @@ use crate::{Place, Problem, Published, Result, Wanted};
 pub(crate) struct Service {
     /// The last part of its id.
     pub(crate) id: String,
+    /// As the file has it.
+    pub(crate) name: String,
     pub(crate) place: Place,
     pub(crate) kind: Kind,
     pub(crate) instances: u32,
@@ -74,7 +78,12 @@ impl Service {
         root: &Node,
         cx: &mut Context<'_>,
     ) -> Result<Self> {
-        let service = Self { id: id_of(name), place: node.place.clone(), ..Self::default() };
+        let service = Self {
+            id: id_of(name),
+            name: name.to_owned(),
+            place: node.place.clone(),
+            ..Self::default()
+        };
         if service.id.is_empty() {
             return Err(node.place.has(Problem::NoName));
         }
@@ -95,6 +104,7 @@ impl Service {
             reader.ports()?;
             reader.health()?;
             reader.upgrades()?;
+            reader.hint_at_domains()?;
         }
         Ok(reader.service)
     }
@@ -110,6 +120,11 @@ impl Reader<'_, '_> {
         self.service.task["container"] = json!({"type": "DOCKER", "docker": docker});
         let (entrypoint, command) =
             (node.read("entrypoint", Node::words)?, node.read("command", Node::words)?);
+        for line in [node.at("entrypoint")?, node.at("command")?].into_iter().flatten() {
+            line.shell_sign()
+                .into_iter()
+                .for_each(|it| self.cx.warn(line, Problem::EndsAtSign(it)));
+        }
         // The engine's option takes one word, and an empty entry point leaves it to the command.
         let mut words = entrypoint
             .iter()
@@ -144,8 +159,8 @@ pub(crate) fn slug(name: &str) -> String {
         .to_owned()
 }
 
-/// Marathon's paths keep some words from ending an id.
-pub(crate) fn id_of(service: &str) -> String {
+/// The last part of the id of a service. Marathon's paths keep some words from ending an id.
+pub fn id_of(service: &str) -> String {
     let id = slug(service);
     if matches!(&*id, "restart" | "tasks" | "versions") { id + "-service" } else { id }
 }

@@ -10,6 +10,7 @@ mod machines;
 mod networks;
 mod ports;
 mod services;
+mod specification;
 mod trees;
 mod volumes;
 
@@ -129,7 +130,7 @@ services:
     fragrance: {A: b}
     deploy: {replicas: 2, rollback_config: {order: x}}
     ports: [{target: 80, pace: fast}]
-    x-ekiden: {vhots: a}
+    x-ekiden: {colour: a}
 volumes: {unused: }
 models: {}");
     let named = Vec::from_iter(
@@ -143,7 +144,7 @@ models: {}");
             (7, "fragrance"),
             (8, "deploy.rollback_config"),
             (9, "ports.pace"),
-            (10, "x-ekiden.vhots"),
+            (10, "x-ekiden.colour"),
             (11, "volumes.unused"),
             (12, "models")
         ]

@@ -1,7 +1,7 @@
 //! Reads scalars as switches, numbers, sizes, times and command lines.
 
-use crate::Result;
 use crate::node::{Node, Value};
+use crate::{Problem, Result, words};
 
 impl Node {
     pub(crate) fn parsed<T>(
@@ -82,15 +82,32 @@ impl Node {
         })
     }
 
-    /// A list of words, or a line that is split as a shell would, but is not run by one.
+    /// A list of words, or a line that is split much as a shell would, but is not run by one.
     pub(crate) fn words(&self) -> Result<Vec<String>> {
         if let Value::List(items) = &self.value {
             return items.iter().map(|it| it.text().map(str::to_owned)).collect();
         }
-        // No comment begins here, so `#` hides behind a character that no argument can have.
-        let words =
-            self.parsed("sh -c 'echo hello'", |line| shlex::split(&line.replace('#', "\0")))?;
-        Ok(words.iter().map(|it| it.replace('\0', "#")).collect())
+        self.parsed("sh -c 'echo hello'", |line| Some(words::split(line)?.0))
+    }
+
+    /// The sign of the shell at which [`Self::words`] has stopped.
+    pub(crate) fn shell_sign(&self) -> Option<char> {
+        words::split(self.text().ok()?)?.1.chars().next()
+    }
+
+    /// The value that two keys share, such as `mem_limit` and its long form. Compose refuses two different ones too.
+    pub(crate) fn either<T: PartialEq>(
+        &self,
+        [key, other]: [&'static str; 2],
+        read: impl Fn(&Self) -> Result<Option<T>>,
+    ) -> Result<Option<T>> {
+        let value = |key| self.at(key)?.map_or(Ok(None), &read);
+        match (value(key)?, value(other)?, self.at(key)?) {
+            (Some(one), Some(another), Some(node)) if one != another => {
+                Err(node.place.has(Problem::Disagrees(other)))
+            }
+            (one, another, _) => Ok(one.or(another)),
+        }
     }
 }
 
@@ -100,7 +117,7 @@ fn leading_number(text: &str) -> Option<(f64, &str)> {
 }
 
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the range is checked")]
-fn rounded_up(amount: f64) -> Option<u32> {
+pub(crate) fn rounded_up(amount: f64) -> Option<u32> {
     (0.0..=f64::from(i32::MAX)).contains(&amount).then(|| amount.ceil() as u32)
 }
 

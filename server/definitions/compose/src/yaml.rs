@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use granit_parser::{Event, Parser, ScalarStyle};
 use indexmap::IndexMap;
+use wire::compose::{Damage, damage};
 
 use crate::context::{Context, MAX_DEPTH};
 use crate::node::{Node, Tag, Value};
-use crate::{Place, Problem, Result};
+use crate::{Input, Place, Problem, Remark, Result};
 
 const WITHIN_ANCHOR: &str = "an alias stands within its own anchor";
 
@@ -64,6 +65,29 @@ pub(crate) fn parse(file: &str, text: &str, cx: &mut Context<'_>) -> Result<Vec<
         siblings.push(node);
     }
     Ok(siblings)
+}
+
+/// Names what a web page has left in the file, if that may be the cause of `error`.
+pub(crate) fn explain(error: Remark, input: &Input<'_>) -> Remark {
+    let is_of_form = matches!(
+        error.problem,
+        Problem::Syntax(_)
+            | Problem::Expected(_)
+            | Problem::Misspelt(_)
+            | Problem::NoServices
+            | Problem::NoImage
+    );
+    let mut files = input
+        .files
+        .iter()
+        .filter(|it| is_of_form && (error.place.file.is_empty() || *it.0 == *error.place.file));
+    let found = files.find_map(|(name, text)| Some((name, damage(text)?)));
+    found.map_or(error.clone(), |(name, (damage, line))| {
+        Place::new(name, line).has(match damage {
+            Damage::CodeFence => Problem::CodeFence,
+            Damage::NoBreakSpace => Problem::NoBreakSpace,
+        })
+    })
 }
 
 fn map(keys_and_values: Vec<Node>) -> Result<Value> {

@@ -58,7 +58,7 @@ impl Spread {
     /// Whether the constraints allow another instance on the offer's agent.
     pub(crate) fn allows(&self, definition: &VersionedRunSpec, offer: &Offer) -> bool {
         definition.spec.constraints().iter().zip(&self.tallies).all(|(constraint, tally)| {
-            let offered = field_value(&constraint.field, &offer.host, &offer.attributes);
+            let offered = compared(constraint, &offer.host, &offer.attributes);
             tally.allows(constraint, offered.as_deref(), definition.spec.instances())
         })
     }
@@ -110,9 +110,26 @@ impl Tally {
 
 /// Whether the constraints allow a first instance on an agent with this name and these attributes.
 pub fn admit(spec: &RunSpec, host: &str, attributes: &Attributes) -> bool {
-    spec.constraints().iter().all(|it| {
-        Tally::default().allows(it, field_value(&it.field, host, attributes).as_deref(), 1)
-    })
+    spec.constraints()
+        .iter()
+        .all(|it| Tally::default().allows(it, compared(it, host, attributes).as_deref(), 1))
+}
+
+/// The value that a constraint is held against. In one that names hosts, a machine's name stands for its host name.
+fn compared(
+    Constraint { field, operator, .. }: &Constraint,
+    host: &str,
+    attributes: &Attributes,
+) -> Option<String> {
+    let is_named = |name: &String| match operator {
+        Operator::Like(pattern) | Operator::Unlike(pattern) => pattern.matches(name),
+        Operator::Is(value) | Operator::Cluster(Some(value)) => value == name,
+        Operator::Cluster(None) | Operator::Unique | Operator::GroupBy(_) | Operator::MaxPer(_) => {
+            false
+        }
+    };
+    let name = attributes.get(Attributes::MACHINE).filter(|_| field.trim_prefix('@') == "hostname");
+    name.map(ToString::to_string).filter(is_named).or_else(|| field_value(field, host, attributes))
 }
 
 /// The agent's value for the field that a constraint refers to; `None` if the agent does not have that field.

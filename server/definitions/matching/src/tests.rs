@@ -270,6 +270,16 @@ fn patterns_match_the_whole_value_and_unlike_accepts_agents_without_it() {
 }
 
 #[test]
+fn a_constraint_that_names_hosts_takes_a_machines_name_or_its_address() {
+    let here = offer("10.0.0.3", "ekiden.machine:n3");
+    for (value, is_meant) in [("n3", true), ("10.0.0.3", true), ("n4", false)] {
+        let all = ["LIKE", "IS", "CLUSTER", "UNLIKE"]
+            .map(|it| fits(&constrained(json!(["hostname", it, value])), &here, &[]));
+        assert_eq!(all, [is_meant, is_meant, is_meant, !is_meant], "{value}");
+    }
+}
+
+#[test]
 fn group_by_spreads_evenly_over_the_groups_given() {
     let racks = ["a", "b", "c"].map(|rack| offer(&format!("h-{rack}"), &format!("rack:{rack}")));
     let three = constrained(json!(["rack", "GROUP_BY", "3"]));

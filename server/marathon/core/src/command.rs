@@ -221,6 +221,8 @@ pub enum GroupChange {
     Down { with_volumes: bool },
     /// Gives some of its apps and jobs other definitions.
     Amend(Box<Amendment>),
+    /// Stops, starts or restarts the app, or all apps of the group.
+    Act(wire::projects::Action),
     /// The same change, unless the group has changed since it had this revision.
     IfAt(Revision, Box<Self>),
     /// The same change, with which this data gets its new names, and no other.

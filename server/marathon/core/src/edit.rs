@@ -3,6 +3,7 @@
 //! This module only reads a snapshot of the state. Real changes and previews use the same code, so a dry run cannot
 //! disagree with the real run.
 
+mod actions;
 mod claims;
 mod domains;
 mod planning;
@@ -92,11 +93,19 @@ impl Edit {
             GroupChange::Up(mut project) => {
                 let composed = project.composed_jobs(state, id);
                 edit.merge(tree, id, std::mem::take(&mut project.group));
+                edit.apps.retain(|it| !project.is_partial || !matches!(it, AppChange::Delete(_)));
                 edit.project = ProjectEdit::up(state, id, *project, composed);
             }
             GroupChange::Amend(amendment) => {
                 edit.apps.extend(amendment.apps.into_iter().map(put));
                 edit.project = ProjectEdit::amending(amendment.jobs, amendment.now);
+            }
+            GroupChange::Act(_) if !exists && tree.get(id).is_none() => {
+                return Err(Refusal::GroupUnknown(id.clone()));
+            }
+            GroupChange::Act(action) => {
+                edit.apps = actions::changes(state, id, action);
+                edit.project = ProjectEdit::acting(action);
             }
             GroupChange::IfAt(revision, _) if revision != state.revision_of(id) => {
                 return Err(Refusal::ProjectChanged(id.clone()));

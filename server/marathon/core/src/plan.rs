@@ -52,11 +52,18 @@ pub(crate) fn build(
     Ok(DeploymentPlan::new(id, version, steps.collect(), intents))
 }
 
-/// The same plan, but each app is stopped only after those that depended on it in the tree `old`.
-pub(crate) fn with_ordered_stops(plan: DeploymentPlan, old: &Tree) -> DeploymentPlan {
+/// The same plan, but each app is stopped only after those that depended on it in the tree `old`. If the plan `suspends`
+/// apps, all its steps stop some.
+pub(crate) fn with_ordered_stops(
+    plan: DeploymentPlan,
+    old: &Tree,
+    suspends: bool,
+) -> DeploymentPlan {
     let DeploymentPlan { id, version, mut steps, intents, .. } = plan;
     let is_stop = |it: &DeploymentStep| it.actions.iter().all(|it| it.kind == ActionKind::Stop);
-    let stops = steps.drain(..usize::from(steps.first().is_some_and(is_stop)));
+    let count =
+        if suspends { steps.len() } else { usize::from(steps.first().is_some_and(is_stop)) };
+    let stops = steps.drain(..count);
     let mut levels = Levels { counts_services: true, ..Levels::new(old) };
     let mut by_level: BTreeMap<usize, Vec<Action>> = BTreeMap::new();
     for action in stops.flat_map(|it| it.actions) {

@@ -43,6 +43,8 @@ pub struct Project {
     /// Encrypted values; `None` for one that is stored already.
     pub secrets: BTreeMap<SecretPath, Option<Bytes>>,
     pub source: Option<Source>,
+    /// Whether the apps and jobs that it lacks stay as they are.
+    pub is_partial: bool,
     /// Schedules must be due after this.
     pub now: Timestamp,
 }
@@ -85,6 +87,10 @@ pub(crate) struct ProjectEdit {
     pub(crate) is_whole: bool,
     /// Whether it may do so although it has only a part.
     pub(crate) corrects: bool,
+    /// Whether only the apps that the edit names may start again.
+    pub(crate) is_partial: bool,
+    /// Whether it suspends apps, which then stop only after those that depend on them.
+    pub(crate) suspends: bool,
 }
 
 /// What a change does beside apps and groups.

@@ -69,7 +69,8 @@ fn group_action(change: &GroupChange) -> &'static str {
     match change {
         GroupChange::Create(_) => "CREATE_GROUP",
         GroupChange::Update(_) | GroupChange::Up(_) | GroupChange::Amend(_) => "UPDATE_GROUP",
-        GroupChange::ScaleBy(_) => "SCALE_GROUP",
+        GroupChange::Act(wire::projects::Action::Restart) => "RESTART_APP",
+        GroupChange::ScaleBy(_) | GroupChange::Act(_) => "SCALE_GROUP",
         GroupChange::Delete | GroupChange::Down { .. } => "DELETE_GROUP",
         GroupChange::Version(_) | GroupChange::Rollback(_) => "ROLL_BACK",
         GroupChange::IfAt(_, change) | GroupChange::Renaming(_, change) => group_action(change),

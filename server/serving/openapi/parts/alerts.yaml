@@ -220,7 +220,7 @@ components:
       description: A receiver without its secrets. It gets the alerts of at least its severity.
       type: object
       required:
-        [name, kind, host, has_secret, has_ca, headers, from, to, groups, severity, language, logs, console_url, created_ms,
+        [name, kind, host, has_secret, has_ca, from, to, groups, severity, language, logs, console_url, created_ms,
          delivered_ms, problem, failing_since_ms]
       properties:
         name: {type: string}
@@ -228,7 +228,7 @@ components:
         host: {type: string, description: The host of the address. The rest of the address is a secret.}
         has_secret: {type: boolean}
         has_ca: {type: boolean}
-        headers: {type: array, items: {type: string}, description: The names of its further headers.}
+        headers: {type: array, items: {type: string}, description: "The names of its further headers, if it has any."}
         from: {type: [string, "null"]}
         to: {type: array, items: {type: string}}
         groups: {type: array, items: {type: string}}

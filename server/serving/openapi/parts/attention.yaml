@@ -68,7 +68,7 @@ components:
         type: {type: string, enum: [master, agent, app, job, balancer, certificate, role, receiver, token]}
         id: {type: [string, integer], description: "The id of an agent, an app or a job, or the number of a master."}
         host: {type: string, description: The host name of a master or an agent.}
-        name: {type: string, description: "The name of a balancer, a certificate, a role or a receiver, or `USER/LABEL` of a token."}
+        name: {type: string, description: "The name of an agent's machine, a balancer, a certificate, a role or a receiver, or `USER/LABEL` of a token."}
         running: {type: integer, description: How many instances of an app run.}
         wanted: {type: integer, description: How many instances of an app should run.}
     ConcernTask:
@@ -89,7 +89,8 @@ components:
         kind:
           type: string
           enum:
-            [out_of_memory, exit_status, signal, ended_with_zero, image_not_found, pull_failed, fetch_failed, launch_failed,
+            [out_of_memory, exit_status, signal, ended_with_zero, image_not_found, pull_limited,
+             pull_failed, fetch_failed, launch_failed,
              failed, check_failing, check_in_grace, no_place, at_maximum, load_unknown, kept_free, unreachable, agent_lost,
              drain_stuck, rolled_back, timed_out, missed, rescheduled, output_deleted, balancer_silent, balancer_failing,
              receiver_failing, certificate_expiring, token_expiring, network_failing, disk_nearly_full, volume_nearly_full, volume_lost,
@@ -98,7 +99,7 @@ components:
         limit: {type: [number, "null"], description: "`out_of_memory`: the limit in MiB, if it is still known."}
         status: {type: integer, description: "`exit_status`: the status with which the task ended."}
         signal: {type: string, description: "`signal`: its name, such as `Segmentation fault`."}
-        image: {type: string, description: "`image_not_found`, `pull_failed`: the image."}
+        image: {type: string, description: "`image_not_found`, `pull_limited`, `pull_failed`: the image."}
         uri: {type: string, description: "`fetch_failed`: the file that could not be fetched."}
         check: {type: [string, "null"], description: "`check_failing`, `check_in_grace`: what the health check does."}
         names: {type: array, items: {type: string}, description: "`protections_lost`: the first few of the domains and apps."}

@@ -131,11 +131,12 @@ components:
   schemas:
     ContentListing:
       type: object
-      required: [unavailable, items, ties]
+      required: [unavailable, items, ties, platforms]
       properties:
         unavailable: {type: [string, "null"], description: Why the store takes no upload now.}
         items: {type: array, items: {$ref: "#/components/schemas/ContentItem"}, description: The newest item comes first.}
         ties: {type: array, items: {$ref: "#/components/schemas/Tie"}}
+        platforms: {type: array, items: {type: string}, description: "What the agents' engines run, such as `linux/amd64`."}
     ContentItem:
       description: An image, or a tree of files.
       type: object

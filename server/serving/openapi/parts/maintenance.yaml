@@ -125,6 +125,7 @@ components:
       properties:
         id: {type: string}
         machine: {$ref: "#/components/schemas/MachineId"}
+        name: {type: string, description: "What the agent's machine calls itself, if that has joined."}
         state: {type: string, enum: [active, deactivated, draining, drained, gone]}
         connected: {type: boolean}
         lost: {type: boolean, description: "It is present, and true, if the agent has been away so long that it seems lost."}

@@ -59,6 +59,23 @@ paths:
             example: {members: {web: {mem: 256, env: {LOG_LEVEL: debug}}}}
       responses:
         "200": {$ref: "#/components/responses/ProjectChange"}
+    post:
+      operationId: actOnProject
+      x-role: deployer
+      summary: Stops, starts or restarts an app, or all apps of a group in the order of their dependencies.
+      description: A start gives each suspended app the number of instances that it had.
+      parameters:
+        - name: action
+          in: query
+          required: true
+          schema: {type: string, enum: [stop, start, restart]}
+          example: restart
+          description: What to do.
+        - {$ref: "#/components/parameters/force"}
+        - {$ref: "#/components/parameters/projectDryRun"}
+        - {$ref: "#/components/parameters/revision"}
+      responses:
+        "200": {$ref: "#/components/responses/ProjectChange"}
     delete:
       operationId: removeProject
       x-role: deployer
@@ -151,6 +168,7 @@ components:
           type: object
           additionalProperties: {type: string, enum: [auto, never]}
         source: {$ref: "#/components/schemas/ProjectSource"}
+        partial: {type: boolean, description: Whether the apps and jobs that are missing here stay as they are.}
     ProjectEdits:
       type: object
       required: [members]

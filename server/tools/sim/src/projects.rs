@@ -72,6 +72,7 @@ fn release(number: u32, now: Timestamp) -> Project {
         jobs: Some(jobs),
         secrets: [(key(), Some(mark.into()))].into(),
         source: Some(Source { files, given: vec![FILE.to_owned()], profiles: Vec::new() }),
+        is_partial: false,
         now,
     }
 }

@@ -103,7 +103,10 @@ mod tests {
             Some(("//h:8080/ui/apps/a/b?modal=scale&instances=1".to_owned(), Some("external")))
         );
         assert_eq!(
-            link(Subject::Agent { id: "S1".to_owned(), host: String::new() }, Fix::MarkGone),
+            link(
+                Subject::Agent { id: "S1".to_owned(), host: String::new(), name: None },
+                Fix::MarkGone
+            ),
             Some(("/ui/agents/S1?modal=mark-gone".to_owned(), None))
         );
     }

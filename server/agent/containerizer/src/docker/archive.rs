@@ -156,18 +156,29 @@ impl Docker {
         path: String,
         input: DuplexStream,
     ) -> Result<(), String> {
-        let operation = format!("copy into `{path}`");
+        self.upload((Method::PUT, &address), &format!("copy into `{path}`"), input).await.map(drop)
+    }
+
+    /// Sends a tar archive while it is written, and returns the body of the answer.
+    pub(super) async fn upload(
+        &self,
+        (method, address): (Method, &str),
+        operation: &str,
+        input: DuplexStream,
+    ) -> Result<Body, String> {
         let broken =
             |error: &dyn std::error::Error| format!("cannot {operation}: {}", chain(error));
         let version =
-            self.api(&operation, self.config.call_timeout).await.map_err(|it| it.to_string())?;
+            self.api(operation, self.config.call_timeout).await.map_err(|it| it.to_string())?;
         let pieces =
             stream::unfold(ReaderStream::with_capacity(input, PIECE), async |mut input| {
                 let stalled = |_| Some(Err(io::Error::other(STALLED)));
                 let piece = timeout(STALL, input.next()).await.unwrap_or_else(stalled)?;
                 Some((piece.map(Frame::data), input))
             });
-        let mut request = Request::put(format!("/v{version}{address}"))
+        let mut request = Request::builder()
+            .method(method)
+            .uri(format!("/v{version}{address}"))
             .header(header::HOST, "docker")
             .header(header::CONTENT_TYPE, "application/x-tar")
             .body(StreamBody::new(pieces.boxed()))
@@ -175,7 +186,7 @@ impl Docker {
         self.config.names.redirect(request.uri_mut());
         let engine = UnixStream::connect(&self.config.socket).await.map_err(|it| broken(&it))?;
         let response = client::start(engine, request).await.map_err(|it| broken(&it))?;
-        self.accepted(&operation, response).await.map(drop).map_err(|it| it.to_string())
+        self.accepted(operation, response).await.map_err(|it| it.to_string())
     }
 }
 

@@ -105,6 +105,8 @@ fn container(
     let options = &spec.options;
     let published = spec.ports.iter().map(|port| key(port.container_port, port.protocol.name()));
     let environment = spec.environment.iter().map(|(name, value)| format!("{name}={value}"));
+    let is_unset = |name: &&String| spec.environment.iter().all(|it| it.0 != **name);
+    let environment = environment.chain(options.unset_variables.iter().filter(is_unset).cloned());
     let log_config = super::log::config(options, &facts.log_driver, facts.log_limit);
     ContainerCreateBody {
         image: Some(spec.image.clone()),

@@ -279,7 +279,7 @@ fn header(name: &str, entry: &Entry) -> Result<Option<String>, ()> {
 }
 
 /// The host of the registry that an image is pulled from.
-fn registry(image: &str) -> &str {
+pub(super) fn registry(image: &str) -> &str {
     match image.split_once('/') {
         Some(("docker.io" | "index.docker.io", _)) => DOCKER_HUB,
         Some((first, _)) if first == "localhost" || first.contains(['.', ':']) => first,

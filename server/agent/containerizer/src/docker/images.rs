@@ -2,19 +2,25 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use bollard::models::SystemInfo;
 use bollard::query_parameters::{InspectImageOptions, RemoveImageOptionsBuilder};
 use bytes::Bytes;
-use http::{Method, StatusCode};
+use http::{HeaderValue, Method, StatusCode};
+use http_body_util::BodyExt as _;
 use model::content::Digest;
 use model::content::calls::{Found, ImageFacts};
 use model::lifetime::ImageCheck;
 use serde_json::Value;
+use tokio::io::DuplexStream;
 
-use super::Docker;
-use super::exchange::encoded;
-use crate::Error;
+use super::exchange::{encoded, request};
+use super::{Docker, credentials};
+use crate::{Error, Pull};
+
+/// A registry that takes longer counts as one without the image.
+const REGISTRY_PATIENCE: Duration = Duration::from_secs(15);
 
 /// The socket, the default data folder and the configuration file of the system's own containerd.
 const CONTAINERD: &str = "/run/containerd/containerd.sock";
@@ -92,6 +98,59 @@ impl Docker {
             },
             (status, body) => Err(self.refused(&operation, status, &body)),
         }
+    }
+
+    /// Whether the registry of `name` has `digest`. With containerd's image store, an image that was built here has a digest
+    /// too, which no other engine could pull.
+    ///
+    /// # Errors
+    /// When the engine does not answer.
+    pub async fn is_in_registry(&self, pull: &Pull<'_>, digest: Digest) -> Result<bool, Error> {
+        let name = Digest::join(super::pull::with_tag(pull.image).0, Some(digest));
+        // The other store knows a digest only from a pull or a push.
+        if self.image(pull.image).await?.is_none_or(|it| it.id != digest.to_string()) {
+            return Ok(true);
+        }
+        let operation = format!("ask the registry for `{name}`");
+        let version = self.api(&operation, self.config.call_timeout).await?;
+        let mut request = request(
+            version,
+            Method::GET,
+            &format!("/distribution/{}/json", encoded(&name)),
+            Bytes::new(),
+        );
+        let login = credentials::of_pull(pull, &self.config.credentials)
+            .await
+            .ok()
+            .and_then(|it| it.header);
+        if let (Ok(request), Some(Ok(login))) = (&mut request, login.map(HeaderValue::try_from)) {
+            request.headers_mut().insert("X-Registry-Auth", login);
+        }
+        Ok(self
+            .collect(&operation, REGISTRY_PATIENCE, request)
+            .await
+            .is_ok_and(|it| it.0 == StatusCode::OK))
+    }
+
+    /// Hands the engine an archive as `docker save` writes it.
+    ///
+    /// # Errors
+    /// If the engine does not have the image `name` afterwards.
+    pub async fn load_image(&self, name: &str, archive: DuplexStream) -> Result<(), Error> {
+        let failed = |message| Error::Pull { image: name.to_owned(), message };
+        let upload = self.upload((Method::POST, "/images/load?quiet=1"), "load an image", archive);
+        // The engine reports failures in an answer with the status 200.
+        let answer = upload
+            .await
+            .map_err(failed)?
+            .collect()
+            .await
+            .map(|it| it.to_bytes())
+            .unwrap_or_default();
+        self.image(name)
+            .await?
+            .map(drop)
+            .ok_or_else(|| failed(String::from_utf8_lossy(&answer).trim().to_owned()))
     }
 
     /// Whether the engine has a volume with this name.

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use http::{HeaderValue, Method, StatusCode};
 use http_body_util::BodyExt;
 use net::client;
+use tokio::time::Instant;
 
 use super::credentials;
 use super::exchange::{encoded, error_message, request};
@@ -32,7 +33,12 @@ impl Docker {
         let failed = |message: String| Error::Pull { image: image.to_owned(), message };
         let found = credentials::of_pull(pull, &self.config.credentials).await;
         let found = found.map_err(failed)?;
+        let client = (credentials::registry(image).to_owned(), found.header.clone());
+        self.limits.check(&client, Instant::now()).map_err(failed)?;
         let pulled = self.pull_with(pull, found.header).await;
+        if let Err(Error::Pull { message, .. }) = &pulled {
+            self.limits.note(client, message, Instant::now());
+        }
         match (pulled, found.note) {
             (Err(Error::Pull { image, message }), Some(note)) => {
                 Err(Error::Pull { image, message: format!("{message} ({note})") })

@@ -101,6 +101,8 @@ fn spec_option(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool,
             Some((name, value)) if !name.is_empty() => {
                 spec.environment.push((name.to_owned(), value.to_owned()));
             }
+            // `docker run` would first look into its own environment, but the agent's is not for tasks.
+            None if !value.is_empty() => spec.options.unset_variables.push(value.to_owned()),
             Some(_) | None => return Err(invalid(key, value, "expected NAME=VALUE")),
         },
         "label" => {

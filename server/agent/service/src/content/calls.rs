@@ -111,12 +111,14 @@ impl Content {
             |why: String| io::Error::new(ErrorKind::NotFound, why),
             images.map(|it| it.hold(&image)),
         );
+        // No task has fetched credentials into this folder, so the agent's own count.
+        let quiet = containerizer::Pull::quiet(&image, pull == Pull::Always, &self.folder);
+        let mut is_pulled = pull == Pull::Always;
         if pull != Pull::Never {
-            // No task has fetched credentials into this folder, so the agent's own count.
-            let quiet = containerizer::Pull::quiet(&image, pull == Pull::Always, &self.folder);
             let pulled =
                 docker.pull(&containerizer::Pull { platform: platform.as_deref(), ..quiet }).await;
             let pulled = pulled.map_err(|error| missing(error.to_string()))?;
+            is_pulled |= pulled == PullOutcome::Image;
             if let Some(images) = images.filter(|_| pulled == PullOutcome::Image) {
                 images.note(&image).await;
             }
@@ -133,7 +135,15 @@ impl Content {
             }
             found => found?.filter(fits),
         };
-        Ok(found.ok_or_else(|| missing(format!("the engine has no image `{image}`")))?)
+        let mut found =
+            found.ok_or_else(|| missing(format!("the engine has no image `{image}`")))?;
+        if let Some(digest) =
+            found.digest.filter(|_| !is_pulled && Digest::split(&image).1.is_none())
+            && !Box::pin(docker.is_in_registry(&quiet, digest)).await?
+        {
+            found.digest = None;
+        }
+        Ok(found)
     }
 }
 

@@ -44,15 +44,24 @@ impl Content {
         let Some(data) = found.map(|it| PathBuf::from(it.path(&state.settings.work_dir))) else {
             return Ok(Comparison::default());
         };
-        let (path, folder) = (data.clone(), self.volume(&data));
-        if !self
-            .blocking(move |it| Ok(it.volume(&path).has_been_written(&it.store).unwrap_or(true)))
-            .await?
-        {
+        let (own, folder) = (self.volume(&data), self.volume(&data));
+        let look = move |Self { store, .. }: &Self| {
+            Ok((own.has_been_written(store).unwrap_or(true), own.has(store, tree).unwrap_or(false)))
+        };
+        let (is_written, is_applied) = self.blocking(look).await?;
+        if !is_written && is_applied {
             return Ok(Comparison::default());
         }
-        self.stirred.notify_one();
         self.ensure(tree).await?;
+        // A launch would find that out only after the old instance has stopped.
+        let own = folder.clone();
+        let lack = self.blocking(move |it| Ok(own.check_room(&it.store, tree).err())).await?;
+        let shortage =
+            lack.filter(|it| it.kind() == io::ErrorKind::StorageFull).map(|it| it.to_string());
+        if !is_written {
+            return Ok(Comparison { shortage, ..Comparison::default() });
+        }
+        self.stirred.notify_one();
         let turn = self.changing.take(data).await;
         let compare = move |Self { store, .. }: &Self| {
             let (_turn, Differences { changes, conflicts }) = (turn, folder.compare(store, tree)?);
@@ -70,6 +79,7 @@ impl Content {
                 change_count: changes.len(),
                 conflicts: first(&conflicts),
                 count: conflicts.len(),
+                shortage,
             })
         };
         Ok(self.blocking(compare).await?)

@@ -19,6 +19,7 @@ use containerizer::Owner;
 use content_store::folder::{self, FILE, Folder, Update};
 use model::content::{Digest, FILES_PREFIX, ImageName};
 use percent_encoding::percent_decode_str;
+use tokio_util::io::SyncIoBridge;
 
 use super::Content;
 use super::folders::{LEDGERS, make_closed};
@@ -41,6 +42,18 @@ pub(crate) struct Served {
     pub(crate) root: Digest,
     pub(crate) name: String,
     pub(crate) credentials: String,
+}
+
+impl Served {
+    /// Whether the engine has to be handed the image, rather than pull it.
+    pub(crate) fn is_loaded(&self) -> bool {
+        !self.name.contains('@')
+    }
+}
+
+/// An image that has not come from a registry cannot have a digest in its name.
+fn as_loaded(name: &str) -> String {
+    name.replace("@sha256:", ":")
 }
 
 impl Content {
@@ -208,7 +221,10 @@ impl Content {
             "an image of the cluster's store needs its digest; `ekiden image list` shows it",
         )?;
         let registry = self.registry.get_or_try_init(|| Registry::open(self)).await?;
-        let name = registry.name_of(path.name().unwrap_or_default(), root);
+        let mut name = registry.name_of(path.name().unwrap_or_default(), root);
+        if registry.is_distrusted.load(Ordering::Relaxed) {
+            name = as_loaded(&name);
+        }
         Ok(Some(Served { root, name, credentials: registry.credentials() }))
     }
 
@@ -222,6 +238,29 @@ impl Content {
             return Ok(false);
         }
         self.ensure(*root).await.map(|()| true)
+    }
+
+    /// Hands an image to an engine that insists on TLS for loopback, as Docker does from 29.10 on if `insecure-registries` is
+    /// set at all. That reads every layer, also those that the engine has.
+    pub(crate) async fn load_image(
+        self: &Arc<Self>,
+        Served { root, name, .. }: &Served,
+    ) -> Result<String> {
+        self.registry
+            .get()
+            .into_iter()
+            .for_each(|it| it.is_distrusted.store(true, Ordering::Relaxed));
+        let (docker, root, name) = (self.docker()?, *root, as_loaded(name));
+        if docker.image(&name).await?.is_none() {
+            let (writer, reader) = tokio::io::duplex(1 << 20);
+            let (mut writer, tag) = (SyncIoBridge::new(writer), name.clone());
+            let writing = self.blocking(move |it| it.store.save(root, &tag, &mut writer));
+            let (written, loaded) =
+                tokio::join!(writing, Box::pin(docker.load_image(&name, reader)));
+            loaded?;
+            written?;
+        }
+        Ok(name)
     }
 
     /// The specification with the real places of its content.

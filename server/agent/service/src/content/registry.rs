@@ -1,4 +1,4 @@
-//! Serves the store's images to the engine, as a registry on loopback, which engines use without TLS.
+//! Serves the store's images to the engine, as a registry on loopback, which most engines use without TLS.
 //!
 //! Tasks on the host's network reach loopback too, so it demands a password, which only this process and its engine see.
 //!
@@ -6,6 +6,7 @@
 
 use std::io::{self, SeekFrom};
 use std::net::Ipv4Addr;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -44,6 +45,8 @@ pub(super) struct Registry {
     address: String,
     /// As in the header of basic authentication.
     login: String,
+    /// Whether the engine has refused to speak to it without TLS.
+    pub(super) is_distrusted: AtomicBool,
     _server: AbortOnDropHandle<!>,
 }
 
@@ -68,7 +71,12 @@ impl Registry {
         let login = BASE64_STANDARD.encode(format!("ekiden:{:032x}", rand::random::<u128>()));
         let server =
             tasks::owned(serve(listener, format!("Basic {login}").into(), Arc::downgrade(content)));
-        Ok(Self { address: address.to_string(), login, _server: server })
+        Ok(Self {
+            address: address.to_string(),
+            login,
+            is_distrusted: AtomicBool::default(),
+            _server: server,
+        })
     }
 
     /// What the engine calls an image. Definitions may not name such a repository themselves.

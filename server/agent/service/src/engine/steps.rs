@@ -26,6 +26,8 @@ use crate::{tokens, volumes, work_dir};
 
 /// Interval between two progress reports of a pull.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
+/// What Go says when a server answers its TLS in plain text.
+const WANTS_TLS: &str = "HTTP response to HTTPS client";
 
 /// What is kept for each launch until its container has been created, and again while its hooks are due.
 pub(super) type Preparations = std::collections::BTreeMap<ContainerName, Preparation>;
@@ -345,13 +347,30 @@ impl Containers {
             fetched = Box::pin(self.content.fetch_image(&served)) => fetched.map_err(PullError::Store)?,
             never = self.report_store(name) => match never {},
         };
-        let mut local = ContainerSpec { image: served.name, force_pull: false, ..spec.clone() };
-        local.options.credentials = Some(Credentials(served.credentials));
-        let pulled = if must_pull { self.pull(name, &local).await } else { Ok(()) };
-        if matches!(pulled, Err(Error::Pull { .. })) {
-            self.content.doubt(served.root).await;
+        if !must_pull {
+            return Ok(());
         }
-        pulled.map_err(PullError::Engine)
+        if !served.is_loaded() {
+            let mut local =
+                ContainerSpec { image: served.name.clone(), force_pull: false, ..spec.clone() };
+            local.options.credentials = Some(Credentials(served.credentials.clone()));
+            match self.pull(name, &local).await {
+                Err(Error::Pull { message, .. }) if message.contains(WANTS_TLS) => {}
+                Err(error @ Error::Pull { .. }) => {
+                    self.content.doubt(served.root).await;
+                    return Err(PullError::Engine(error));
+                }
+                pulled => return pulled.map_err(PullError::Engine),
+            }
+        }
+        let loaded = tokio::select! {
+            loaded = Box::pin(self.content.load_image(&served)) => loaded.map_err(PullError::Store)?,
+            never = self.report_store(name) => match never {},
+        };
+        if let Some(images) = &self.images {
+            images.note(&loaded).await;
+        }
+        Ok(())
     }
 
     /// Makes sure that the image is present, and reports the progress of a pull.

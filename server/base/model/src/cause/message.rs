@@ -18,6 +18,12 @@ pub fn is_missing_image(answer: &str) -> bool {
     NO_IMAGE.iter().any(|words| answer.contains(words))
 }
 
+/// Whether it says that this client has pulled too often. The two image stores word that differently.
+pub fn is_rate_limit(answer: &str) -> bool {
+    let answer = answer.to_lowercase();
+    answer.contains("toomanyrequests") || answer.contains("429 too many requests")
+}
+
 impl EndCause {
     /// `None` if the task was killed on request, or if only the master has reported on it.
     pub fn from_message(state: TaskState, message: &str) -> Option<Self> {

@@ -123,6 +123,9 @@ pub struct Comparison {
     pub conflicts: Vec<String>,
     /// How many there are in all.
     pub count: usize,
+    /// Why the tree could not be applied, if the disk is too full for it.
+    #[serde(default)]
+    pub shortage: Option<String>,
 }
 
 /// Asks an agent's engine what the name of an image means.

@@ -1,4 +1,4 @@
-//! Says where the published ports of a project are reached.
+//! Finds where the published ports of a project are reached.
 
 use std::time::Duration;
 
@@ -10,14 +10,15 @@ use model::PathId;
 use tokio::time::{Instant, sleep};
 
 use crate::apps::Api;
-use crate::output::{print, warn};
+use crate::apps::report::Address;
+use crate::output::warn;
 
 /// How long balancers get to open the ports. One may first have to wait for the machine's port of the last instance.
 const PATIENCE: Duration = Duration::from_secs(5);
 const POLL: Duration = Duration::from_millis(100);
 
-pub(super) async fn show(api: &Api, project: &Project) -> Result<()> {
-    let deadline = Instant::now() + PATIENCE;
+pub(super) async fn find(api: &Api, project: &Project) -> Result<Vec<Address>> {
+    let (mut all, deadline) = (Vec::new(), Instant::now() + PATIENCE);
     for Member { id, published, .. } in project.members.iter().filter(|it| !it.published.is_empty())
     {
         let detail = Box::pin(settled(api, id, deadline)).await?;
@@ -44,10 +45,14 @@ pub(super) async fn show(api: &Api, project: &Project) -> Result<()> {
                     (inner.clone(), detail.instances.iter().map(|it| on(&it.host)).collect())
                 }
             };
-            addresses.iter().try_for_each(|it| print(&format!("{id} {inner} -> {it}\n")))?;
+            all.extend(addresses.into_iter().map(|address| Address {
+                id: id.to_string(),
+                port: inner.clone(),
+                address,
+            }));
         }
     }
-    Ok(())
+    Ok(all)
 }
 
 /// The app, once the balancers have its ports or the time is up.

@@ -34,7 +34,7 @@ fn file(path: &Path) -> Result<Option<Vec<u8>>> {
     File::open(path)?.take(MAX_CONFIG_BYTES as u64 + 1).read_to_end(&mut bytes)?;
     ensure!(
         bytes.len() <= MAX_CONFIG_BYTES,
-        "it has more than {MAX_CONFIG_BYTES} bytes; put such files into the image, and data into a named volume"
+        "it has more than {MAX_CONFIG_BYTES} bytes, which is the limit for variables, secrets and compose files; mount long values as files"
     );
     Ok(Some(bytes))
 }
@@ -55,6 +55,6 @@ mod tests {
         assert_eq!(folder.read("site/small"), Ok(Some(b"x".to_vec())));
         assert_eq!([folder.read("site"), folder.read("gone")], [Ok(None), Ok(None)]);
         assert!(folder.read("/dev/zero").unwrap_err().contains("no ordinary file"));
-        assert!(folder.read("site/large").unwrap_err().contains("named volume"));
+        assert!(folder.read("site/large").unwrap_err().contains("mount long values as files"));
     }
 }

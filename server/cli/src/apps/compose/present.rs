@@ -87,7 +87,7 @@ pub(super) async fn check(
 ) -> Result<()> {
     let (group, jobs) = (&project.group, api.jobs_within(&project.group).await?);
     let apps = &input.deployed;
-    let mut is_known = apps.is_empty();
+    let mut is_known = apps.is_empty() || !project.others.is_empty();
     for compose::Member { id, kind, .. } in &project.members {
         let was_app = apps.contains_key(id.name().unwrap_or_default());
         let was_job = jobs.iter().any(|it| it.id == id.as_str());
@@ -104,7 +104,7 @@ pub(super) async fn check(
         is_known || is_forced,
         "{group} has only other services than this file; choose another group with --project-name, or replace them with --force"
     );
-    if is_forced { Ok(()) } else { check_orphans(project, input) }
+    if is_forced || !input.only.is_empty() { Ok(()) } else { check_orphans(project, input) }
 }
 
 /// People set this variable to bring up one project from several files in turn, whose services Compose then leaves alone.

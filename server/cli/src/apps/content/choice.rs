@@ -1,5 +1,6 @@
 //! Decides where the image of an app or a job comes from.
 
+use anyhow::{Result, ensure};
 use compose::{Policy, Resolved, Wanted};
 use model::PathId;
 use model::content::{Digest, ImageName};
@@ -40,6 +41,31 @@ impl Wish {
     /// What is deployed under the same name.
     pub(super) fn kept(&self) -> Option<&Resolved> {
         self.before.as_ref().filter(|it| it.written == self.written())
+    }
+
+    /// What its image is built for, unless that is the `own` platform of the user's engine.
+    pub(super) fn platform(
+        &self,
+        own: Option<&str>,
+        of_agents: &[String],
+    ) -> Result<Option<String>> {
+        let Wanted { platform: None, build: Some(build), .. } = &self.wanted else {
+            return Ok(self.wanted.platform.clone());
+        };
+        let is_same = |a: &str, b: &str| a.split('/').take(2).eq(b.split('/').take(2));
+        let can_be_built = |it: &&String| {
+            build.platforms.is_empty() || build.platforms.iter().any(|own| is_same(own, it))
+        };
+        let possible = Vec::from_iter(of_agents.iter().filter(can_be_built));
+        ensure!(
+            of_agents.is_empty() || !possible.is_empty(),
+            "the image of {} is built for {}, but the agents run {}; add that to `build.platforms`",
+            self.id,
+            build.platforms.join(" and "),
+            of_agents.join(" and ")
+        );
+        let is_native = possible.iter().any(|it| own.is_none_or(|own| is_same(own, it)));
+        Ok(possible.first().filter(|_| !is_native).map(ToString::to_string))
     }
 
     /// `local` is what the user's engine has under its name.
@@ -122,6 +148,29 @@ mod tests {
         ] {
             assert_eq!(wish(words).step(flags, None), step, "{words}");
         }
+    }
+
+    #[test]
+    fn a_build_is_for_the_processor_of_the_agents() {
+        let (amd, arm) = ("linux/amd64".to_owned(), "linux/arm64".to_owned());
+        let mut wish = wish("build");
+        let chosen = |wish: &Wish, agents: &[&String]| {
+            wish.platform(Some(&arm), &Vec::from_iter(agents.iter().copied().cloned()))
+        };
+        assert_eq!(chosen(&wish, &[&amd]).unwrap(), Some(amd.clone()));
+        assert_eq!(
+            [chosen(&wish, &[&amd, &arm]).unwrap(), chosen(&wish, &[]).unwrap()],
+            [None, None]
+        );
+        wish.wanted.build =
+            Some(Build { platforms: vec!["linux/amd64/v2".to_owned()], ..Build::default() });
+        assert_eq!(chosen(&wish, &[&amd, &arm]).unwrap(), Some(amd.clone()));
+        assert!(
+            chosen(&wish, &[&arm])
+                .unwrap_err()
+                .to_string()
+                .contains("add that to `build.platforms`")
+        );
     }
 
     #[test]

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::stderr;
+use std::io::{Read as _, Seek as _, SeekFrom, stderr};
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use compose::{Build, BuildSecret};
+use model::cause::is_missing_image;
 use model::content::Digest;
 use model::lifetime::ImageCheck;
 use serde_json::Value;
@@ -19,11 +20,14 @@ use wire::content::Claim;
 
 use super::Trees;
 use super::names::{repository, tag};
+use crate::output::{note, visible};
+use crate::progress::Progress;
 
 /// An engine that takes longer for a question counts as down.
 const PATIENCE: Duration = Duration::from_secs(20);
 /// From this version on, the client chooses BuildKit by itself, and needs a plugin for it.
 const WITH_PLUGIN: u32 = 23;
+const LOG_TAIL: u64 = 256 << 10;
 const MISSING: &str = "cannot run the program `docker`; install it, or add its folder to PATH";
 
 /// An image of the user's engine.
@@ -44,9 +48,40 @@ impl Image {
         own.filter_map(|it| Digest::split(it).1).next()
     }
 
+    /// The same without the digest that containerd's store gives every image, unless its registry has it.
+    ///
+    /// # Errors
+    /// If the registry cannot say.
+    pub(super) async fn confirmed(&self, name: &str) -> Result<Self> {
+        // The other store knows a digest only from a pull or a push.
+        let Some(digest) = self.digest_at(name).filter(|it| it.to_string() == self.id) else {
+            return Ok(self.clone());
+        };
+        let pinned = Digest::join(repository(name), Some(digest));
+        let is_here = ["127.", "localhost:", "localhost/"].iter().any(|it| name.starts_with(it));
+        match ask(&["manifest", "inspect", &format!("--insecure={is_here}"), "--", &pinned]).await {
+            Ok(_) => Ok(self.clone()),
+            Err(error) if is_unknown_to_registry(&error.to_string()) => {
+                Ok(Self { repo_digests: Vec::new(), ..self.clone() })
+            }
+            Err(error) => Err(error),
+        }
+    }
+
     pub(super) fn claim(&self, claim: Claim) -> Claim {
         Claim { platform: Some(self.platform.clone()), source: Some(self.id.clone()), ..claim }
     }
+}
+
+/// Docker Hub denies access to a repository that does not exist.
+fn is_unknown_to_registry(answer: &str) -> bool {
+    is_missing_image(answer)
+        || ["no such manifest", "denied", "unauthorized"].iter().any(|it| answer.contains(it))
+}
+
+/// What the user's engine runs, such as `linux/arm64`.
+pub(super) async fn platform() -> Result<String> {
+    Ok(ask(&["version", "--format={{.Server.Os}}/{{.Server.Arch}}"]).await?.trim().to_owned())
 }
 
 pub(super) async fn inspect(name: &str) -> Result<Image> {
@@ -73,13 +108,20 @@ fn image_of(json: &Value, name: &str) -> Option<Image> {
     })
 }
 
-/// Builds an image and gives it the name `tag`. The output goes to standard error.
+/// Builds an image and gives it the name `tag`. Unless `is_verbose`, only the step that it is at is shown, and all of
+/// its output if it fails.
 pub(super) async fn build(
     build: &Build,
-    tag: &str,
-    platform: Option<&str>,
+    (tag, platform): (&str, Option<&str>),
     trees: &Trees,
+    is_verbose: bool,
 ) -> Result<Image> {
+    let mut bases = Vec::new();
+    for (number, (name, base)) in build.bases.iter().enumerate() {
+        let tag = format!("{}-base-{number}", repository(tag).replace(['/', ':', '.'], "-"));
+        Box::pin(self::build(base, (&tag, platform), trees, is_verbose)).await?;
+        bases.push(format!("--build-context={name}=docker-image://{tag}"));
+    }
     let has_own_buildkit = major(&ask(&["--version"]).await?).is_some_and(|it| it < WITH_PLUGIN);
     let private = tempfile::tempdir()?;
     let id_file = private.path().join("id");
@@ -87,17 +129,33 @@ pub(super) async fn build(
     let mut command = docker(&["build", &format!("--tag={tag}")]);
     command.arg("--iidfile").arg(&id_file).args(platform.map(|it| format!("--platform={it}")));
     // An attestation has the time in it, so that every build would be a change.
-    command.args(arguments).envs(variables).env("BUILDX_NO_DEFAULT_ATTESTATIONS", "1");
+    command.args(bases).args(arguments).envs(variables).env("BUILDX_NO_DEFAULT_ATTESTATIONS", "1");
     if has_own_buildkit && std::env::var_os("DOCKER_BUILDKIT").is_none() {
         command.env("DOCKER_BUILDKIT", "1");
     }
-    command.current_dir(&trees.folder).stdin(Stdio::piped()).stdout(stderr());
+    command.current_dir(&trees.folder).stdin(Stdio::piped());
+    let log = private.path().join("log");
+    if is_verbose {
+        command.stdout(stderr());
+    } else {
+        let file = File::create(&log)?;
+        command.stdout(file.try_clone()?).stderr(file);
+    }
     let mut child = command.spawn().context(MISSING)?;
     if let Some((mut input, text)) = child.stdin.take().zip(build.inline.as_ref()) {
         // If it has ended already, its status says why.
         let _ = input.write_all(text.as_bytes()).await;
     }
-    if !child.wait().await?.success() {
+    let status = match is_verbose {
+        true => child.wait().await?,
+        false => {
+            Progress::during(child.wait(), || format!("building {tag}: {}", last_step(&log)))
+                .await?
+        }
+    };
+    if !status.success() {
+        let output = std::fs::read(&log).unwrap_or_default();
+        String::from_utf8_lossy(&output).lines().for_each(|it| note(&visible(it)));
         // Compose has its own BuildKit, so a project may need it although its owner has never heard of it.
         ensure!(
             has_own_buildkit || ask(&["buildx", "version"]).await.is_ok(),
@@ -110,6 +168,22 @@ pub(super) async fn build(
         Ok(image) => Ok(image),
         Err(_) => inspect(tag).await.context("the builder has not loaded the image into the engine; choose one that does with `docker buildx use default`"),
     }
+}
+
+/// The latest line that begins a step, as `#7 [2/4] RUN make` does, or `Step 2/4 : RUN make` without BuildKit.
+fn last_step(log: &Path) -> String {
+    let mut tail = Vec::new();
+    // A step that writes more than this is shown without its name.
+    let _ = File::open(log).and_then(|mut file| {
+        file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(LOG_TAIL)))?;
+        file.read_to_end(&mut tail)
+    });
+    let text = String::from_utf8_lossy(&tail);
+    let step = text.lines().rev().find_map(|line| {
+        let rest = line.strip_prefix('#').and_then(|it| Some(it.split_once(' ')?.1));
+        rest.filter(|it| it.starts_with('[')).or_else(|| line.strip_prefix("Step "))
+    });
+    step.unwrap_or("…").to_owned()
 }
 
 /// What follows `docker build`, and the variables that hold its secrets.
@@ -203,6 +277,18 @@ mod tests {
         assert_eq!(variables["EKIDEN_BUILD_SECRET_1"], "pw");
         build.context = "https://example.com/a.git#main".into();
         assert_eq!(arguments(&build, &trees).0[2..], ["--file=D", "--", &build.context]);
+    }
+
+    #[test]
+    fn the_step_of_a_build_is_found_in_the_log_of_either_builder() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        for (text, step) in [
+            ("#6 [1/4] FROM a\n#7 [2/4] RUN make\n#7 0.3 [cc] a.o\n", "[2/4] RUN make"),
+            ("Step 2/4 : RUN make\n ---> Running\n", "2/4 : RUN make"),
+        ] {
+            std::fs::write(log.path(), text).unwrap();
+            assert_eq!(last_step(log.path()), step);
+        }
     }
 
     #[test]

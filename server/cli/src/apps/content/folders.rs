@@ -40,7 +40,11 @@ impl Release<'_> {
     }
 
     /// Says which apps cannot leave their machines, and why. The deployment is over, so nothing here can fail it.
-    pub(in crate::apps) async fn tell_ties(&self, definition: &Definition) {
+    pub(in crate::apps) async fn tell_ties(
+        &self,
+        definition: &Definition,
+        is_news: &dyn Fn(&PathId) -> bool,
+    ) {
         let (mut lines, mut volumes) = (BTreeSet::new(), None);
         for (id, mount) in self.folders(definition) {
             let Comparisons { policy, written } = self.compare(id, mount).await.unwrap_or_default();
@@ -56,12 +60,12 @@ impl Release<'_> {
             let hosts = hosts(
                 written.iter().map(|it| &*it.host).filter(|host| mounts_on(volumes, id, host)),
             );
-            lines.extend(hosts.map(|it| {
+            lines.extend(hosts.filter(|_| is_news(id)).map(|it| {
                 format!("{id} is tied to {it}, since {} has been written to there.", mount.name)
             }));
         }
         let mut ties = None;
-        for (id, json) in definition.runnables() {
+        for (id, json) in definition.runnables().filter(|it| is_news(it.0)) {
             let of_image = compose::image_volumes(json);
             if !of_image.is_empty() && ties.is_none() {
                 let (mut all, volumes) = (

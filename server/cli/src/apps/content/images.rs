@@ -126,16 +126,20 @@ impl Release<'_> {
             }
         }
         let mut done: Vec<(&Wish, Image)> = Vec::new();
+        let asks = !open.is_empty() && !self.listing.platforms.is_empty();
+        let own = if asks { docker::platform().await.ok() } else { None };
         for case in &mut open {
             let (wish @ Wish { id, wanted, .. }, written) = (case.wish, case.wish.written());
             let Some(build) = &wanted.build else { continue };
-            let twin = done.iter().find(|it| it.0.wanted == *wanted && wanted.name.is_some());
+            let twin = done.iter().find(|it| it.0.wanted == *wanted);
             let image = if let Some((_, image)) = twin {
                 image.clone()
             } else {
                 note(&format!("Building the image of {id}."));
-                let (tag, platform) = (Digest::split(&written).0, wanted.platform.as_deref());
-                let image = Box::pin(docker::build(build, tag, platform, self.trees)).await;
+                let platform = wish.platform(own.as_deref(), &self.listing.platforms)?;
+                let image = (Digest::split(&written).0, platform.as_deref());
+                let image =
+                    Box::pin(docker::build(build, image, self.trees, self.is_verbose)).await;
                 image.with_context(|| format!("cannot build the image of {id}"))?
             };
             done.push((wish, image.clone()));
@@ -213,12 +217,34 @@ async fn find_locally(cases: &mut [Case<'_>], built: &[Case<'_>], flags: ImageFl
             Step::LookUp(_) | Step::Done(Resolved { volumes: Some(_), .. })
         ) {
             if !known.contains_key(&name) {
-                known.insert(name.clone(), docker::inspect(&name).await.ok());
+                known.insert(name.clone(), Box::pin(local_image(case.wish)).await);
             }
             case.local = known[&name].clone();
             case.step = case.wish.step(flags, case.local.as_ref());
         }
     }
+}
+
+/// What the user's engine has under the name of `wish`.
+async fn local_image(wish: &Wish) -> Option<Image> {
+    let name = wish.written();
+    let image = docker::inspect(&name).await.ok()?;
+    // The registry has confirmed the pin that is deployed, and an image of the store is uploaded wherever it has come from.
+    let is_settled = |it: &Resolved| {
+        ImageName::of(&it.name).is_some() || Digest::split(&it.name).1 == image.digest_at(&name)
+    };
+    if wish.kept().is_some_and(is_settled) {
+        return Some(image);
+    }
+    Some(image.confirmed(&name).await.unwrap_or_else(|error| {
+        if wish.kept().is_some() {
+            warn(&format!(
+                "{}: your engine has another {name} than is deployed, and its registry cannot say whether you have built that, so the deployed one stays: {error}",
+                wish.id
+            ));
+        }
+        image.clone()
+    }))
 }
 
 /// The next step, and what to tell the user.
@@ -227,7 +253,17 @@ fn after_lookup(wish: &Wish, outcome: &Outcome, local: Option<Image>) -> (Step, 
     match (outcome, local, wish.kept()) {
         (Err(_), ..) if wish.wanted.build.is_some() => (Step::Build, None),
         // A registry that is down must not put an old image from the user's engine in the place of a pin.
-        (Err(_), Some(local), kept) if kept.is_none_or(is_stored) => (Step::Upload(local), None),
+        (Err(why), Some(local), kept) if kept.is_none_or(is_stored) => (
+            Step::Upload(local),
+            Some(format!(
+                "your engine's {} is uploaded, since the agents cannot pull it: {why}",
+                wish.written()
+            )),
+        ),
+        // An agent that shares the user's engine has it, and no other could get it.
+        (Ok(Found { digest: None, .. }), Some(local), kept) if kept.is_none_or(is_stored) => {
+            (Step::Upload(local), None)
+        }
         (_, _, kept) => {
             let (resolved, problem) = Resolved::looked_up(&wish.written(), outcome.as_ref(), kept);
             (Step::Done(resolved), problem.map(|it| it.text(wording::Lang::En)))
@@ -255,7 +291,15 @@ mod tests {
             after_lookup(&wish, &Ok(Found::default()), None).1.unwrap().contains("no registry")
         );
         assert_eq!(after_lookup(&wish, &gone, None).0, Step::Done(Resolved::unseen("web:1")));
-        assert_eq!(after_lookup(&wish, &gone, Some(local())).0, Step::Upload(local()));
+        let (step, remark) = after_lookup(&wish, &gone, Some(local()));
+        assert!(
+            step == Step::Upload(local())
+                && remark.unwrap().ends_with("cannot pull it: no such image")
+        );
+        assert_eq!(
+            after_lookup(&wish, &Ok(Found::default()), Some(local())).0,
+            Step::Upload(local())
+        );
         wish.before = Some(pin.clone());
         assert_eq!(after_lookup(&wish, &gone, Some(local())).0, Step::Done(pin));
         wish.wanted.build = Some(Build::default());

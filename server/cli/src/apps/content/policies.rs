@@ -111,7 +111,9 @@ impl Release<'_> {
         let path = self.trees.path_of(id, mount.name);
         let Comparisons { policy: stored, written } =
             self.compare(id, mount).await.with_context(|| {
-                format!("cannot tell whether {id} has written to {path}, so nothing is deployed")
+                format!(
+                    "cannot tell that {path} of {id} can be updated safely, so nothing is deployed"
+                )
             })?;
         let mut policy = self.chosen(flags, id, &mount).or(stored);
         let mut replaced = None;

@@ -35,7 +35,7 @@ pub(super) struct Place {
 /// Reads `APP:PATH`. A path in a container starts from its root.
 pub(super) fn remote(argument: &OsStr) -> Option<(PathId, String)> {
     let (app, path) = argument.to_str().filter(|it| !it.starts_with('.'))?.split_once(':')?;
-    let app = PathId::parse(app).ok().filter(|it| !it.is_root())?;
+    let app = crate::here::id(app).ok().filter(|it| !it.is_root())?;
     Some((app, format!("/{}", path.trim_start_matches('/'))))
 }
 

@@ -59,12 +59,8 @@ pub(super) fn read_text(path: &Path) -> Result<String> {
 }
 
 pub(in crate::apps) fn decode(bytes: &[u8]) -> Result<String> {
-    let (text, _, is_malformed) = encoding_rs::UTF_8.decode(bytes);
-    ensure!(
-        !is_malformed && !text.contains('\0'),
-        "it is neither UTF-8 nor UTF-16 with a byte-order mark; save it as UTF-8"
-    );
-    Ok(text.into_owned())
+    model::text::decode_whole(bytes)
+        .context("it is neither UTF-8 nor UTF-16 with a byte-order mark; save it as UTF-8")
 }
 
 fn parse(text: &str, extension: &str) -> Result<Value> {

@@ -295,7 +295,7 @@ mod tests {
               container: {volumes: [{containerPath: /s, file: site}, {containerPath: /d, file: data, mode: RW}]}}",
         )
         .unwrap();
-        assert_eq!(app.warnings(), [""; 0]);
+        assert_eq!(app.warnings(false).unwrap(), [""; 0]);
         assert_eq!(mounts(&app.json), [(Form::Files, "site"), (Form::Copy, "web.folder.data")]);
         assert_eq!(app.json["upgradeStrategy"]["maximumOverCapacity"], 0);
         assert!(

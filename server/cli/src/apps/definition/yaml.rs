@@ -7,6 +7,7 @@ use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use granit_parser::{Event, Parser, ScalarStyle};
 use serde_json::{Map, Value};
+use wire::compose::Damage;
 
 /// The members whose own members have the user's names, and are text.
 const DICTIONARIES: [&str; 6] = ["args", "env", "environment", "labels", "configFiles", "options"];
@@ -49,16 +50,13 @@ pub(super) fn documents(text: &str) -> Result<Vec<Value>> {
     }
 }
 
-/// What copying from a web page leaves in a file. The parser notices it only later, if at all.
 fn damage(text: &str) -> Option<String> {
-    text.lines().zip(1..).find_map(|(line, number)| {
-        if line.starts_with("```") {
-            Some(format!("line {number}: remove the Markdown code fence: the lines with ```"))
-        } else {
-            let is_odd = line.contains(":\u{a0}")
-                || line.trim_start_matches([' ', '-']).starts_with('\u{a0}');
-            is_odd
-                .then(|| format!("line {number} has a no-break space; replace it with a plain one"))
+    Some(match wire::compose::damage(text)? {
+        (Damage::CodeFence, line) => {
+            format!("line {line}: remove the Markdown code fence: the lines with ```")
+        }
+        (Damage::NoBreakSpace, line) => {
+            format!("line {line} has a no-break space; replace it with a plain one")
         }
     })
 }

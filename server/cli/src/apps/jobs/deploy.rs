@@ -4,6 +4,7 @@ use anyhow::{Context as _, Result, anyhow, bail};
 use host::clock::Clock;
 use http::Method;
 use jobs_core::dialect::{self, Dialect, chronos};
+use marathon_core::difference;
 use marathon_core::run_spec::default_bridge::bridge_task_by_default;
 use model::PathId;
 use serde_json::{Value, json};
@@ -13,9 +14,10 @@ use wording::Lang::En;
 use wording::schedules::{doubts, upcoming, words};
 
 use super::tables;
+use crate::apps::report::Change;
 use crate::apps::{Api, diff};
 use crate::flags::DeployFlags;
-use crate::output::{note, print, warn};
+use crate::output::{note, warn};
 
 /// What a file of Metronome or Chronos makes of the job `old`, in our form; `None` for any other file.
 pub(in crate::apps) fn translated(json: &Value, old: Option<&Job>) -> Result<Option<Value>> {
@@ -124,10 +126,20 @@ impl Plan {
         self.changed.push(job);
     }
 
+    pub(in crate::apps) fn changes(&self) -> Vec<Change> {
+        let change =
+            |it: &Diff| Change::of(&it.id, it.kind, &difference::between(&it.before, &it.after));
+        self.diffs.iter().map(|it| Change { is_job: true, ..change(it) }).collect()
+    }
+
+    pub(in crate::apps) fn tell_doubts(&self) {
+        self.doubts.iter().for_each(|it| warn(it));
+    }
+
     /// Shows what changes.
     pub(in crate::apps) fn tell(&self, flags: &DeployFlags) -> Result<()> {
         self.unchanged.iter().for_each(|id| note(&format!("{id} is unchanged.")));
-        self.doubts.iter().for_each(|it| warn(it));
+        self.tell_doubts();
         let text = String::from_iter(self.diffs.iter().map(
             |Diff { id, kind, before, after, outlook }| {
                 diff::render(&format!("job {id}"), *kind, &diff::between(flags, before, after))
@@ -135,15 +147,16 @@ impl Plan {
             },
         ));
         if flags.dry_run || self.changed.is_empty() {
-            return print(&text);
+            return flags.print(&text);
         }
         note(&text);
         Ok(())
     }
 
-    /// Says when the jobs that have been stored run next.
-    pub(in crate::apps) async fn tell_outlooks(&self, api: &Api) {
-        for id in self.changed.iter().filter_map(|it| PathId::parse(&it.id).ok()) {
+    /// Says when the jobs that have been stored run next. If it `is_brief`, only of those with a schedule.
+    pub(in crate::apps) async fn tell_outlooks(&self, api: &Api, is_brief: bool) {
+        let told = self.changed.iter().filter(|it| !is_brief || !it.schedules.is_empty());
+        for id in told.filter_map(|it| PathId::parse(&it.id).ok()) {
             if let Ok(Some(job)) = api.find_job(&id).await {
                 note(&tables::outlook(&job));
             }
@@ -152,15 +165,23 @@ impl Plan {
 
     pub(in crate::apps) async fn carry_out(self, api: &Api, flags: &DeployFlags) -> Result<()> {
         self.tell(flags)?;
-        for job in self.changed.into_iter().filter(|_| !flags.dry_run) {
+        if !flags.dry_run {
+            self.store(api).await?.iter().for_each(|it| note(&tables::outlook(it)));
+        }
+        Ok(())
+    }
+
+    pub(in crate::apps) async fn store(self, api: &Api) -> Result<Vec<Job>> {
+        let mut all = Vec::new();
+        for job in self.changed {
             // Storing the same definition twice does no harm, so this can be repeated during a failover.
             let stored = api
                 .client
                 .read(Method::PUT, &format!("{PATH}{}", job.id), serde_json::to_vec(&job)?)
                 .await;
-            note(&tables::outlook(&stored.with_context(|| format!("cannot deploy {}", job.id))?));
+            all.push(stored.with_context(|| format!("cannot deploy {}", job.id))?);
         }
-        Ok(())
+        Ok(all)
     }
 }
 

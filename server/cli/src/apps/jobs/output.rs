@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{IsTerminal as _, stderr, stdout};
 
-use anyhow::Result;
+use anyhow::{Result, anyhow};
 use model::PathId;
 use tokio::time::sleep;
 use wire::jobs::Run;
@@ -23,20 +23,24 @@ pub(super) async fn print_run(
     mut run: Run,
     follows: bool,
 ) -> Result<(Run, Result<()>)> {
-    let (mut reader, mut said, mut done, mut flaw) = (Reader::new(api, job), None, 0, None);
+    // A file must get the output of one attempt, and which is the last is known only at the end.
+    let retries = api.find_job(job).await?.and_then(|it| it.definition?.retries);
+    let holds = run.attempts.len() > 1 || (follows && retries.is_some_and(|it| it != 0));
+    let (mut reader, mut said, mut done, mut flaw) = (Reader::new(api, job, holds), None, 0, None);
     let mut has_written = false;
     loop {
         for attempt in run.attempts.iter().filter(move |it| it.number > done) {
-            if std::mem::take(&mut has_written) {
-                warn(&format!(
-                    "the output of attempt {} follows that of a failed one",
+            if has_written {
+                let mixed = anyhow!(
+                    "attempt {} has begun, but the output of a failed one is written already; `ekiden job logs {job}` prints the last",
                     attempt.number
-                ));
+                );
+                return Ok((run, Err(mixed)));
             }
             let is_last_read = attempt.ended_ms.is_some() || !follows;
             reader.print_task(&attempt.task, is_last_read).await?;
             if is_last_read {
-                let data = std::mem::replace(&mut reader, Reader::new(api, job))
+                let data = std::mem::replace(&mut reader, Reader::new(api, job, holds))
                     .copiers
                     .remove(&Stream::Stdout);
                 (has_written, flaw) = data.map_or((false, None), |it| (it.offset > 0, it.flaw));
@@ -44,9 +48,13 @@ pub(super) async fn print_run(
             }
         }
         if run.ended_ms.is_some() || !follows {
-            let problem = flaw.map(|it| {
-                anyhow::anyhow!("the output of run #{} may be incomplete: {it}", run.number)
-            });
+            if let Some(last) = run.attempts.last().filter(|_| holds && !stdout().is_terminal()) {
+                let mut copier = Copier::new(Stream::Stdout);
+                Box::pin(copier.advance(api, &last.task, true)).await?;
+                flaw = copier.flaw;
+            }
+            let problem =
+                flaw.map(|it| anyhow!("the output of run #{} may be incomplete: {it}", run.number));
             return Ok((run, problem.map_or(Ok(()), Err)));
         }
         if std::mem::replace(&mut said, run.reason.clone()) != run.reason && said.is_some() {
@@ -69,14 +77,15 @@ struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    fn new(api: &'a Api, job: &'a PathId) -> Self {
+    /// With `holds_data`, it leaves standard output out unless that is a terminal.
+    fn new(api: &'a Api, job: &'a PathId, holds_data: bool) -> Self {
         let (mut printed, mut copiers) = (BTreeMap::new(), BTreeMap::new());
         for (stream, is_terminal) in
             Stream::BOTH.into_iter().zip([stdout().is_terminal(), stderr().is_terminal()])
         {
             if is_terminal {
                 printed.insert(stream, LineId::MIN);
-            } else {
+            } else if !(holds_data && stream == Stream::Stdout) {
                 copiers.insert(stream, Copier::new(stream));
             }
         }

@@ -26,8 +26,11 @@ const MAX_LISTED: usize = 500;
 
 pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
     let DownFlags { id, volumes, yes, dry_run, force, waiting } = flags;
-    let here = || crate::apps::compose::group_here().context("name the group to take down");
-    let id = &id.clone().map_or_else(here, Ok)?;
+    let (is_named, id) = (id.is_some(), &id.clone().map_or_else(crate::here::group, Ok)?);
+    anyhow::ensure!(
+        is_named || !volumes || *dry_run,
+        "--volumes deletes data, so it needs the project's name; run `ekiden down {id} --volumes`"
+    );
     anyhow::ensure!(!id.is_root(), "/ is every app of the cluster; name a group");
     anyhow::ensure!(
         api.rows(id).await?.iter().all(|it| it.id != id.as_str()),

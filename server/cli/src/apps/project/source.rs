@@ -75,6 +75,7 @@ fn names(path: &Path) -> Vec<String> {
 }
 
 pub(crate) async fn run(api: &Api, SourceFlags { id, at, output }: &SourceFlags) -> Result<()> {
+    let id = &id.clone().map_or_else(crate::here::group, Ok)?;
     ensure!(!id.is_root(), "/ is no project; name a group");
     let version = at.map(|it| format!("?version={}", it.to_rfc3339_millis())).unwrap_or_default();
     let project = api.get::<Project>(&format!("{PATH}{id}{version}")).await;

@@ -113,7 +113,10 @@ pub(super) fn failed_task(row: &AppRow) -> Option<&Witness> {
 /// "3 of 3 running, 2 healthy, 1 to replace"
 pub(crate) fn summary(rows: &[AppRow]) -> String {
     let sum = rows.iter().map(|it| it.tally).fold(Tally::default(), Tally::plus);
-    let mut text = format!("{} of {} running", sum.running, sum.wanted.saturating_sub(sum.ended));
+    // During an upgrade, the old instances run beside the new ones.
+    let wanted = |it: &Tally| it.wanted.saturating_sub(it.ended);
+    let running: u32 = rows.iter().map(|it| it.tally.running.min(wanted(&it.tally))).sum();
+    let mut text = format!("{running} of {} running", wanted(&sum));
     let old = rows
         .iter()
         .map(|it| if let Some(Activity::Replacing(old)) = it.activity { old } else { 0 });
@@ -122,7 +125,8 @@ pub(crate) fn summary(rows: &[AppRow]) -> String {
         (sum.staged, "starting"),
         (sum.healthy, "healthy"),
         (sum.unhealthy, "unhealthy"),
-        (old.sum(), "to replace"),
+        (old.clone().sum(), "to replace"),
+        ((sum.running - running).saturating_sub(old.sum()), "to stop"),
     ] {
         text.extend((count > 0).then(|| format!(", {count} {what}")));
     }

@@ -142,6 +142,7 @@ fn is_launch_failure(cause: &Cause) -> bool {
     matches!(
         cause,
         Cause::ImageNotFound { .. }
+            | Cause::PullLimited { .. }
             | Cause::PullFailed { .. }
             | Cause::FetchFailed { .. }
             | Cause::LaunchFailed

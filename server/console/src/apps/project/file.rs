@@ -249,6 +249,7 @@ impl Redeploy<'_> {
             teams: self.ground.teams.to_vec(),
             reaches_containers: state.balancers_reach_containers(),
             added_domains: added_domains(state, group),
+            has_traefik: pasted::has_traefik(state),
             ties: pasted::ties(state, group),
             ..Input::new(given.collect(), disk)
         };

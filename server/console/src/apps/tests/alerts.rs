@@ -258,10 +258,7 @@ async fn a_receiver_is_tested_added_changed_and_removed_and_its_address_is_never
     assert_has(&post("test", "existing=值班+1", "application/json").await, &["Delivered."]);
     let edit = format!("/ui/alerts?modal=receiver-set&subject={}", console_data::escape("值班 1"));
     let page = console.get(operator(), &edit).await;
-    assert_has(
-        &page,
-        &["What is down, in /blog", "Delivered at", "Remove the stored signing secret"],
-    );
+    assert_has(&page, &["What is down, in /blog", "Delivered at", "Remove the stored secret"]);
     assert_lacks(&page, &["hush", "sesame", "Nobody is told yet"]);
 
     assert_eq!(post("remove", "existing=值班+1", "text/html").await.status, 303);

@@ -60,7 +60,9 @@ fn hook(lang: Lang, fields: &Fields, is_new: bool) -> Result<Access<'_>, Failure
         typed => typed.ok().map(str::to_owned),
     };
     let secret = match fields.get("secret").trim() {
-        _ if Kind::ALL.iter().any(|it| it.name() == fields.get("kind") && !it.takes_secret()) => Some(""),
+        _ if Kind::ALL.iter().any(|it| it.name() == fields.get("kind") && !it.takes_secret()) => {
+            Some("")
+        }
         "" => (fields.get("drop_secret") == "true").then_some(""),
         typed => Some(typed),
     };
@@ -125,7 +127,8 @@ mod tests {
             read("existing=a&kind=feishu&address=&secret=&ca=&to=a@x.test&groups=/a+/b").unwrap();
         assert_eq!(["address", "secret", "ca", "to"].map(|it| kept.get(it)), [None; 4]);
         assert_eq!(kept["groups"], json!(["/a", "/b"]));
-        let headers = |rest| read(&format!("existing=a&kind=ntfy&{rest}")).unwrap()["headers"].take();
+        let headers =
+            |rest| read(&format!("existing=a&kind=ntfy&{rest}")).unwrap()["headers"].take();
         assert_eq!(
             ["headers=", "headers=A:+1%0D%0AB:+2", "drop_headers=true"].map(headers),
             [Value::Null, json!(["A: 1", "B: 2"]), json!([])]

@@ -6,6 +6,7 @@ use wire::scaling::{DELAY, MAX, MIN, Metric};
 
 use super::Reader;
 use crate::node::Node;
+use crate::units::rounded_up;
 use crate::{Problem, Result};
 
 impl Reader<'_, '_> {
@@ -36,5 +37,22 @@ impl Reader<'_, '_> {
         self.service.instances = u32::try_from(most).unwrap_or(u32::MAX);
         self.service.own[AUTOSCALE] = rule;
         Ok(true)
+    }
+
+    /// The cluster's percentage is one of the `reserved` CPUs, which this file does not have. Its own is one of its `limit`.
+    pub(super) fn relate_cpu_target(&mut self, limit: Option<f64>, reserved: f64) -> Result<()> {
+        let target =
+            self.service.own.get_mut(AUTOSCALE).and_then(|it| it.get_mut(Metric::ALL[0].member()));
+        let Some((target, node)) = target.zip(self.node.at("x-ekiden.autoscale.cpu_percent")?)
+        else {
+            return Ok(());
+        };
+        match limit {
+            Some(limit) => {
+                *target = rounded_up((f64::from(node.count()?) * limit / reserved).round()).into()
+            }
+            None => self.cx.warn(node, Problem::ShareOfDefault(node.count()?)),
+        }
+        Ok(())
     }
 }

@@ -10,7 +10,7 @@ impl Reader<'_, '_> {
             return Ok(Build { context: node.text()?.to_owned(), ..Build::default() });
         }
         let text = |key| Ok(node.read(key, Node::text)?.filter(|it| !it.is_empty()));
-        let mut options = Vec::new();
+        let (mut options, mut bases) = (Vec::new(), Vec::new());
         for (name, value) in pairs(node.at("args")?)? {
             let value = value.or(self.cx.variable(name).map(String::as_str));
             options.extend(value.map(|it| format!("--build-arg={name}={it}")));
@@ -21,29 +21,68 @@ impl Reader<'_, '_> {
             ("additional_contexts", "build-context", '='),
             ("extra_hosts", "add-host", ':'),
         ] {
-            options.extend(pairs(node.at(key)?)?.into_iter().map(|(name, value)| match value {
-                Some(value) => format!("--{option}={name}{separator}{value}"),
-                None => format!("--{option}={name}"),
-            }));
+            for (name, value) in pairs(node.at(key)?)? {
+                let base = value.and_then(|it| it.strip_prefix("service:"));
+                match (base.filter(|_| key == "additional_contexts"), value) {
+                    (Some(base), _) => bases.push((name.to_owned(), self.base(base, node)?)),
+                    (None, Some(value)) => {
+                        options.push(format!("--{option}={name}{separator}{value}"))
+                    }
+                    (None, None) => options.push(format!("--{option}={name}")),
+                }
+            }
         }
-        for item in node.list("cache_from")? {
-            options.push(format!("--cache-from={}", item.text()?));
+        for (key, option) in [
+            ("cache_from", "cache-from"),
+            ("cache_to", "cache-to"),
+            ("entitlements", "allow"),
+            ("no_cache_filter", "no-cache-filter"),
+            ("tags", "tag"),
+        ] {
+            for item in node.list(key)? {
+                options.push(format!("--{option}={}", item.text()?));
+            }
         }
-        for key in ["target", "network"] {
-            options.extend(text(key)?.map(|it| format!("--{key}={it}")));
+        let limits = node.at("ulimits")?.map(super::options::pairs).transpose()?;
+        options.extend(limits.into_iter().flatten().map(|it| format!("--ulimit={it}")));
+        for key in ["target", "network", "shm_size"] {
+            options.extend(text(key)?.map(|it| format!("--{}={it}", key.replace('_', "-"))));
         }
-        for (key, option) in [("no_cache", "--no-cache"), ("pull", "--pull")] {
+        for (key, option) in [
+            ("no_cache", "--no-cache"),
+            ("pull", "--pull"),
+            ("privileged", "--allow=security.insecure"),
+        ] {
             options
                 .extend((node.read(key, Node::switch)? == Some(true)).then(|| option.to_owned()));
         }
         let secrets = node.list("secrets")?.iter().map(|it| self.build_secret(it));
         Ok(Build {
+            bases,
+            platforms: node.read("platforms", Node::words)?.unwrap_or_default(),
             secrets: secrets.collect::<Result<_>>()?,
             context: text("context")?.unwrap_or(".").to_owned(),
             dockerfile: text("dockerfile")?.map(str::to_owned),
             inline: text("dockerfile_inline")?.map(str::to_owned),
             options,
         })
+    }
+
+    /// The build of the service `name`, which need not run: such a service often has no replicas, or a profile.
+    fn base(&mut self, name: &str, at: &Node) -> Result<Build> {
+        let service = self.root.at("services")?.map_or(Ok(None), |it| it.member(name))?;
+        let build = service.map_or(Ok(None), |it| it.at("build"))?;
+        let unknown = || {
+            at.place.has(Problem::Unknown { name: name.to_owned(), list: "services with a build" })
+        };
+        if self.cx.bases.iter().any(|it| it == name) {
+            return Err(at.place.has(Problem::Cycle(name.to_owned())));
+        }
+        self.cx.spend(at.weight(), &at.place)?;
+        self.cx.bases.push(name.to_owned());
+        let build = self.build(build.ok_or_else(unknown)?);
+        self.cx.bases.pop();
+        build
     }
 
     fn build_secret(&mut self, item: &Node) -> Result<(String, BuildSecret)> {

@@ -8,7 +8,7 @@ use wire::projects::IMAGE_VOLUMES_LABEL;
 
 use super::Reader;
 use crate::node::Node;
-use crate::{Problem, Result};
+use crate::{Problem, Result, Way};
 
 /// What is reserved for a service that says nothing. It may use more.
 const CPUS: f64 = 0.1;
@@ -17,16 +17,22 @@ const MEBIBYTES: u32 = 128;
 impl Reader<'_, '_> {
     pub(super) fn resources(&mut self) -> Result<()> {
         let node = self.node;
-        let cpus = |key| Ok(node.read(key, Node::cpus)?.filter(|it| *it > 0.0));
-        let memory = |key| Ok(node.read(key, Node::mebibytes)?.filter(|it| *it > 0));
-        let most_cpus = cpus("deploy.resources.limits.cpus")?.or(cpus("cpus")?);
-        let most_memory = memory("deploy.resources.limits.memory")?.or(memory("mem_limit")?);
+        let cpus = |it: &Node| Ok(Some(it.cpus()?).filter(|it| *it > 0.0));
+        let memory = |it: &Node| Ok(Some(it.mebibytes()?).filter(|it| *it > 0));
+        let most_cpus = node.either(["cpus", "deploy.resources.limits.cpus"], cpus)?;
+        let most_memory = node.either(["mem_limit", "deploy.resources.limits.memory"], memory)?;
         let least_memory =
-            memory("deploy.resources.reservations.memory")?.or(memory("mem_reservation")?);
+            node.either(["mem_reservation", "deploy.resources.reservations.memory"], memory)?;
+        node.either(["pids_limit", "deploy.resources.limits.pids"], |it| {
+            Ok(Some(it.text()?.to_owned()))
+        })?;
+        let least_cpus = node.at("deploy.resources.reservations.cpus")?.map_or(Ok(None), cpus)?;
+        let reserved = least_cpus.unwrap_or(most_cpus.map_or(CPUS, |it| it.min(CPUS)));
+        if least_cpus.is_none() {
+            self.relate_cpu_target(most_cpus, reserved)?;
+        }
         let task = &mut self.service.task;
-        task["cpus"] = cpus("deploy.resources.reservations.cpus")?
-            .unwrap_or(most_cpus.map_or(CPUS, |it| it.min(CPUS)))
-            .into();
+        task["cpus"] = reserved.into();
         // A limit is often far above what the service uses, or what any machine has.
         task["mem"] =
             least_memory.unwrap_or(most_memory.map_or(MEBIBYTES, |it| it.min(MEBIBYTES))).into();
@@ -43,7 +49,7 @@ impl Reader<'_, '_> {
     fn device(&mut self, device: &Node) -> Result<()> {
         let is_gpu = device.list("capabilities")?.iter().any(|it| it.text() == Ok("gpu"));
         if !is_gpu || device.read("driver", Node::text)?.is_some_and(|it| it != "nvidia") {
-            self.cx.skip(device, Problem::NoEffect);
+            self.cx.skip(device, Problem::OtherWay(Way::Devices));
             return Ok(());
         }
         match device.read("device_ids", Node::words)? {

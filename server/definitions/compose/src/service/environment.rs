@@ -10,7 +10,13 @@ use crate::{Problem, Result, dotenv};
 
 impl Reader<'_, '_> {
     pub(super) fn environment(&mut self) -> Result<()> {
-        let mut from_files = BTreeMap::new();
+        let (mut from_files, mut own) = (BTreeMap::new(), BTreeMap::new());
+        for (name, node) in self.node.members_at("environment")? {
+            // A password that was typed must not get into a plain variable.
+            if !node.is_null() && !node.is_secret {
+                own.insert(name.to_owned(), node.text()?.to_owned());
+            }
+        }
         for item in self.node.list("env_file")? {
             let path = item.detail("path")?.unwrap_or(item).text()?;
             let is_raw = item
@@ -19,9 +25,11 @@ impl Reader<'_, '_> {
             if item.detail("required")?.map_or(Ok(true), Node::switch)?
                 || self.cx.file(path, &item.place)?.is_some()
             {
-                dotenv::read(path, is_raw, &item.place, &mut from_files, self.cx)?;
+                dotenv::read_beside(&own, (path, is_raw), &item.place, &mut from_files, self.cx)?;
             }
         }
+        let environment = self.node.at("environment")?;
+        from_files.retain(|name, _| environment.is_none_or(|it| !it.has(name)));
         for (name, value) in from_files {
             self.service.task["env"][name] = value.into();
         }
@@ -31,7 +39,11 @@ impl Reader<'_, '_> {
             } else {
                 (Some(node.text()?.to_owned()), node.is_secret)
             };
-            let Some(value) = value else { continue };
+            let Some(value) = value else {
+                // A name alone takes the image's own value away too.
+                self.parameter("env", name);
+                continue;
+            };
             if !is_secret
                 && self
                     .cx

@@ -22,6 +22,8 @@ struct Grant<'a> {
 impl<'a> Reader<'a, '_> {
     pub(super) fn configs(&mut self) -> Result<()> {
         for (target, grant @ Grant { source, .. }) in self.granted("configs", "")? {
+            // Only Swarm has a use for it, and Compose ignores it too.
+            source.at("name")?;
             let file = source.read("file", Node::text)?;
             let text = if let Some(path) = file {
                 let Some(text) = self.config_file(&target, grant, path)? else { continue };

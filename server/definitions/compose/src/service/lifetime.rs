@@ -6,7 +6,7 @@ use run_spec::{Database, service as spec};
 use serde_json::json;
 
 use super::Reader;
-use crate::node::Node;
+use crate::node::{Node, Part};
 use crate::{Problem, Result};
 
 /// The longest pause between two starts, as under Docker.
@@ -19,13 +19,17 @@ pub enum Kind {
     App,
     /// A job that runs once for each definition.
     Once,
+    /// A step of `pre_start`: a job that runs whenever its service is replaced.
+    Step,
     /// A job with a schedule.
     Scheduled,
+    /// A job that runs only on request.
+    Manual,
 }
 
 impl Kind {
     pub fn is_job(self) -> bool {
-        matches!(self, Self::Once | Self::Scheduled)
+        self != Self::App
     }
 }
 
@@ -50,7 +54,8 @@ impl Restart {
 
 impl Reader<'_, '_> {
     pub(super) fn lifetime(&mut self, is_awaited: bool) -> Result<()> {
-        let (node, service) = (self.node, &mut self.service);
+        let (node, schedules) = (self.node, self.schedules()?);
+        let service = &mut self.service;
         let policy = node.at("deploy.restart_policy.condition")?.or(node.at("restart")?);
         // An empty one comes from a variable that is not set.
         let policy = policy.filter(|it| it.text() != Ok(""));
@@ -61,12 +66,19 @@ impl Reader<'_, '_> {
             })
         })?;
         let replicas = node.at("deploy.replicas")?.or(node.at("scale")?);
-        service.instances = replicas.map_or(Ok(1), Node::count)?;
-        if let Some(cron) = node.read("x-ekiden.schedule", Node::text)? {
-            service.kind = Kind::Scheduled;
-            service.own["schedules"] = json!([{"cron": cron, "timezone": node.read("x-ekiden.timezone", Node::text)?, "overlap": node.read("x-ekiden.overlap", Node::text)?}]);
-        } else if is_awaited || mode == Some("replicated-job") {
-            service.kind = Kind::Once;
+        service.instances =
+            node.either(["scale", "deploy.replicas"], |it| it.count().map(Some))?.unwrap_or(1);
+        service.kind = match node.part {
+            _ if !schedules.is_empty() => Kind::Scheduled,
+            Part::Job => Kind::Manual,
+            Part::Step => Kind::Step,
+            Part::Service if is_awaited => Kind::Once,
+            Part::Service if mode == Some("replicated-job") => Kind::Once,
+            Part::Service if self.cx.tools.contains(&service.id) => Kind::Manual,
+            Part::Service => Kind::App,
+        };
+        if !schedules.is_empty() {
+            service.own["schedules"] = schedules.into();
         }
         if let Some(delay) = node.read("deploy.restart_policy.delay", Node::seconds)? {
             service.own

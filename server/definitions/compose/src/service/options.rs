@@ -153,7 +153,7 @@ fn seccomp_file(option: &str) -> Option<&str> {
 }
 
 /// Sorted, so that their order in the file restarts nothing.
-fn pairs(map: &Node) -> Result<Vec<String>> {
+pub(super) fn pairs(map: &Node) -> Result<Vec<String>> {
     let pair = |(name, node): (&str, &Node)| {
         Ok(match node.detail("soft")?.zip(node.detail("hard")?) {
             Some((soft, hard)) => format!("{name}={}:{}", soft.text()?, hard.text()?),

@@ -102,7 +102,7 @@ impl Reader<'_, '_> {
         }
     }
 
-    fn has_host(&self) -> Result<bool> {
+    pub(super) fn has_host(&self) -> Result<bool> {
         Ok(self.node.at("x-ekiden.vhost")?.or(self.node.at("x-ekiden.domains")?).is_some())
     }
 

@@ -28,7 +28,7 @@ secrets: {s: {file: token}}";
         "--build-arg=A=1 --build-arg=B=2 --ssh=default --add-host=h:10.0.0.1 --target=t --no-cache"
     );
     assert_eq!(build.secrets, [("s".to_owned(), BuildSecret::File("token".to_owned()))]);
-    assert_eq!(all.problems(), [Problem::NoEffect]);
+    assert_eq!(all.problems(), [Problem::OtherWay(Way::Windows)]);
     assert!(all.project.unwrap().secrets.is_empty());
 }
 

@@ -73,7 +73,7 @@ fn the_rarer_keys_work_without_a_warning() {
     assert_eq!(all.json("a")["service"]["hooks"], json!({"postStart": [hook]}));
     assert_eq!(
         service("pre_stop: [{command: a, privileged: true}]").problems(),
-        [Problem::NoEffect]
+        [Problem::OtherWay(Way::Privileges)]
     );
 }
 

@@ -56,5 +56,5 @@ fn a_name_changes_only_the_service_that_has_it() {
 fn an_undeclared_network_is_refused_and_fixed_addresses_are_named() {
     assert!(of(&file("networks: [back]")).error().contains("back"));
     let text = file("networks: {n: {ipv4_address: 10.1.0.2}}") + "networks: {n: {driver: macvlan}}";
-    assert_eq!(of(&text).problems(), [Problem::NoEffect, Problem::NoEffect]);
+    assert_eq!(of(&text).problems(), [Way::Addresses, Way::Networks].map(Problem::OtherWay));
 }

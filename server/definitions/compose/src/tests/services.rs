@@ -99,7 +99,7 @@ fn a_service_that_scales_itself_is_translated_for_its_most_instances() {
     assert_eq!(all.json("a")["constraints"], json!([["hostname", "UNIQUE"]]));
     let new = |members: &str| of(&file(members));
     assert_eq!(new(rule).json("a")["service"]["lifetime"]["restart"], "always");
-    assert_eq!(new(rule).problems(), []);
+    assert_eq!(new(rule).problems(), [Problem::ShareOfDefault(70)]);
     assert!(new(&format!("restart: on-failure, {rule}")).error().contains("unless-stopped"));
     for flawed in ["{max: 2}", "{cpu_percent: 1}", "true"] {
         assert!(new(&format!("x-ekiden: {{autoscale: {flawed}}}")).error().contains("max: 10"));

@@ -18,7 +18,7 @@ use crate::instance::Goal;
 use crate::left_behind::pairs;
 use crate::plan::{self, CyclicDependencies};
 use crate::posted_group::MAX_DEPTH;
-use crate::project::ProjectChange;
+use crate::project::{ProjectChange, ProjectEdit};
 use crate::records;
 use crate::run_spec::{RunSpec, VersionedRunSpec};
 use crate::snapshot::Snapshot;
@@ -77,6 +77,8 @@ impl Edit {
         let mut users = project.users_in(&draft.tree);
         let own = self.group.as_ref().filter(|_| self.project.is_whole && !self.is_rollback);
         let due = own.into_iter().flat_map(|it| state.due_again(it, version.max(self.project.now)));
+        let due = due
+            .filter(|app| !self.project.is_partial || self.apps.iter().any(|it| it.app() == app));
         // A renewed app is scaled, which starts only the replicas that have ended. A restart keeps to `dependsOn`.
         let (partly, wholly): (Vec<_>, Vec<_>) = due.partition(|it| state.runs_in_part(it));
         partly.iter().for_each(|app| draft.renew(app));
@@ -141,7 +143,9 @@ impl Edit {
             .and_then(|()| plan::build(id, version, intents, &tree))
             .map_err(|CyclicDependencies(apps)| Refusal::CyclicDependencies(apps))?;
         check_sizes(&plan, &groups)?;
-        let plan = if self.project.is_whole { plan::with_ordered_stops(plan, old) } else { plan };
+        let ProjectEdit { is_whole, suspends, .. } = self.project;
+        let plan =
+            if is_whole || suspends { plan::with_ordered_stops(plan, old, suspends) } else { plan };
         let plan = if project.has_last_step() { plan.with_last_step() } else { plan };
         let own = self.group.as_ref().filter(|_| self.project.is_whole || self.project.corrects);
         let stays = |id: &&DeploymentId| {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use jobs_core::JobId;
 use model::{PathId, VolumePath};
+use wire::projects::Action;
 
 use super::{Project, ProjectEdit, Record, place_of};
 use crate::document::{Collection, DocumentKey};
@@ -21,14 +22,17 @@ impl ProjectEdit {
         project: Project,
         composed: BTreeSet<JobId>,
     ) -> Self {
-        let Project { group: _, jobs, run, secrets, source, now } = project;
-        let mut edit = Self { run, now, is_whole: true, ..Self::default() };
+        let Project { group: _, jobs, run, secrets, source, is_partial, now } = project;
+        let mut edit = Self { run, now, is_whole: true, is_partial, ..Self::default() };
         let key = Record::key(group);
         let stored = state.documents.get(&key).and_then(|it| Record::read(&it.value));
         let mut record = stored.unwrap_or(Record { jobs: composed, ..Record::default() });
         if let Some(jobs) = jobs {
             let listed = BTreeSet::from_iter(jobs.iter().map(|it| it.id().clone()));
-            let had = std::mem::replace(&mut record.jobs, listed);
+            let mut had = std::mem::replace(&mut record.jobs, listed);
+            if is_partial {
+                record.jobs.append(&mut had);
+            }
             let is_own =
                 |id: &PathId| state.jobs.jobs.get(id).is_some_and(|it| !it.definition.is_one_off());
             edit.jobs.extend(had.into_iter().filter(is_own).map(|id| (id, None)));
@@ -43,9 +47,15 @@ impl ProjectEdit {
             record.secrets.insert(path.to_string());
             edit.documents.extend(value.map(|it| (DocumentKey::from(&path), Some(it))));
         }
-        record.source = source;
+        record.source = source.or(record.source.filter(|_| is_partial));
         edit.documents.insert(key, (record != Record::default()).then(|| record.to_bytes()));
         edit
+    }
+
+    pub(crate) fn acting(action: Action) -> Self {
+        // As `docker compose start` does, a start includes the services that have ended.
+        let (is_whole, suspends) = (action == Action::Start, action == Action::Stop);
+        Self { is_whole, corrects: suspends, suspends, ..Self::default() }
     }
 
     /// Removes every job within `group`, and perhaps its named volumes. The secrets that its projects have set go only if

@@ -20,7 +20,7 @@ use marathon_core::secret::SecretPath;
 use marathon_core::{Snapshot, parse_group, render};
 use model::{PathId, VolumePath};
 use serde_json::Value;
-use wire::projects::{MAX_SOURCE_BYTES, Plan, Posted, SnapshotChoice, Source};
+use wire::projects::{Action, MAX_SOURCE_BYTES, Plan, Posted, SnapshotChoice, Source};
 use wire::secrets::MAX_BYTES;
 use wire::volumes::DATA_PARAMETER;
 
@@ -42,6 +42,7 @@ pub(super) async fn member(
         Method::GET | Method::HEAD => &["version"],
         Method::PUT => &["force", "dryRun", "revision", DATA_PARAMETER],
         Method::PATCH => &["force", "dryRun", "revision"],
+        Method::POST => &["force", "dryRun", "revision", "action"],
         Method::DELETE => &["force", "dryRun", "revision", "volumes"],
         _ => return Err(ApiError::method_not_allowed()),
     };
@@ -70,6 +71,12 @@ pub(super) async fn member(
             let network = api.backend.config().core.default_network_name.as_deref();
             let amendment = Amendment::of(&state, &id, &edits, (network, api.backend.wall()))?;
             GroupChange::Amend(Box::new(amendment))
+        }
+        Method::POST => {
+            let name = query.get("action").unwrap_or_default();
+            let action = Action::ALL.into_iter().find(|it| it.name() == name);
+            let message = || format!("`action` must be stop, start or restart, got '{name:.40}'");
+            GroupChange::Act(action.ok_or_else(|| ApiError::unprocessable(message()))?)
         }
         _ => GroupChange::Down { with_volumes: query.bool("volumes", false)? },
     };
@@ -141,7 +148,7 @@ async fn show(api: &Api, id: &PathId, uri: &Uri) -> Result<Response, ApiError> {
 }
 
 async fn read(api: &Api, id: &PathId, posted: Posted) -> Result<Project, ApiError> {
-    let Posted { group, jobs, run, secrets, source, snapshots: _, unused: _ } = posted;
+    let Posted { group, jobs, run, secrets, source, partial, snapshots: _, unused: _ } = posted;
     let state = api.snapshot().await?;
     let group = run_spec::read(group.to_string().as_bytes())?;
     let group = match parse_group(group, id, api.defaults(&state))? {
@@ -166,6 +173,7 @@ async fn read(api: &Api, id: &PathId, posted: Posted) -> Result<Project, ApiErro
         run,
         secrets: read_secrets(api, &state, id, &secrets)?,
         source,
+        is_partial: partial,
         now: api.backend.wall(),
     })
 }

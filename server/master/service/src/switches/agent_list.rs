@@ -10,6 +10,7 @@ pub(crate) fn agent_list(snapshot: &Snapshot) -> AgentList {
     let listed = |id: &AgentId, description: Option<&AgentDescription>| ListedAgent {
         id: id.to_string(),
         machine: description.map(|it| Machine::of(it).id()).unwrap_or_default(),
+        name: description.and_then(|it| model::v1::machine_name(&it.info)),
         state: state(snapshot, id),
         connected: snapshot.is_in_touch(id),
         lost: snapshot.unreachable_agents.contains_key(id)

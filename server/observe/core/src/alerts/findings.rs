@@ -186,6 +186,7 @@ fn family(cause: &Cause) -> String {
         | Cause::Signal { .. }
         | Cause::EndedWithZero
         | Cause::ImageNotFound { .. }
+        | Cause::PullLimited { .. }
         | Cause::PullFailed { .. }
         | Cause::FetchFailed { .. }
         | Cause::LaunchFailed

@@ -53,7 +53,9 @@ impl Message {
             [room(receiver.kind), SHORT_ROOM].map(|it| writer.text(heading.clone(), &alerts, it));
         let (count, is_critical) = (
             alerts.len(),
-            alerts.iter().any(|it| it.ended_ms.is_none() && it.concern.severity == Severity::Critical),
+            alerts
+                .iter()
+                .any(|it| it.ended_ms.is_none() && it.concern.severity == Severity::Critical),
         );
         let with_sentence = |it: Alert| {
             let sentence = alerts::headline(lang, &it, now_ms);
@@ -102,7 +104,13 @@ fn room(kind: Kind) -> usize {
     match kind {
         Kind::Discord => 2_000,
         Kind::WeCom => 2_048,
-        Kind::Slack | Kind::DingTalk | Kind::Feishu | Kind::Telegram | Kind::Teams | Kind::Ntfy | Kind::Gotify => 4_000,
+        Kind::Slack
+        | Kind::DingTalk
+        | Kind::Feishu
+        | Kind::Telegram
+        | Kind::Teams
+        | Kind::Ntfy
+        | Kind::Gotify => 4_000,
         Kind::Mail | Kind::Webhook | Kind::Heartbeat => 100_000,
     }
 }
@@ -204,7 +212,12 @@ impl Writer<'_> {
                 line.chars().flat_map(|c| escape(c).into_iter().chain([c])).collect()
             }
             Kind::Telegram => line.replace('@', "@\u{200b}"),
-            Kind::Mail | Kind::Webhook | Kind::Heartbeat | Kind::Teams | Kind::Ntfy | Kind::Gotify => line,
+            Kind::Mail
+            | Kind::Webhook
+            | Kind::Heartbeat
+            | Kind::Teams
+            | Kind::Ntfy
+            | Kind::Gotify => line,
         }
     }
 }

@@ -273,7 +273,10 @@ fn check_fields(kind: Kind, url: &Url, new: &Settings) -> Result<(), String> {
     let has_items = |it: &Option<Vec<String>>| it.as_ref().is_some_and(|it| !it.is_empty());
     let unused = [
         ("secret", !kind.takes_secret() && has_text(new.secret.as_ref().map(|it| &it.0))),
-        ("headers", is_mail && new.headers.iter().flat_map(|it| &it.0).any(|it| has_text(Some(it)))),
+        (
+            "headers",
+            is_mail && new.headers.iter().flat_map(|it| &it.0).any(|it| has_text(Some(it))),
+        ),
         ("from", !is_mail && has_text(new.from.as_ref())),
         ("to", !is_mail && has_items(&new.to)),
         ("groups", is_beat && has_items(&new.groups)),

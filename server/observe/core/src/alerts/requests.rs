@@ -58,7 +58,10 @@ impl Request {
         });
         let (media, body) = match kind {
             Kind::Ntfy => ("text/plain; charset=utf-8", Some(message.body().to_owned())),
-            _ => ("application/json", json(kind, &url, secret, message, now_ms).map(|it| it.to_string())),
+            _ => (
+                "application/json",
+                json(kind, &url, secret, message, now_ms).map(|it| it.to_string()),
+            ),
         };
         let proof = secret.zip(body.as_deref()).and_then(|(secret, body)| match kind {
             Kind::Webhook => Some((SIGNATURE, sign(secret, body))),
@@ -66,7 +69,8 @@ impl Request {
             Kind::Gotify => Some(("x-gotify-key", secret.to_owned())),
             _ => None,
         });
-        let ours = body.as_ref().map(|_| ("content-type", media.to_owned())).into_iter().chain(proof);
+        let ours =
+            body.as_ref().map(|_| ("content-type", media.to_owned())).into_iter().chain(proof);
         let own = access.headers.iter().map(|(name, value)| (name.clone(), value.0.clone()));
         let headers = ours.map(|(name, value)| (name.to_owned(), value)).chain(own).collect();
         Ok(Self { url, body, headers })
@@ -81,17 +85,30 @@ fn url_pairs(
 ) -> Vec<(&'static str, String)> {
     match (kind, secret) {
         (Kind::DingTalk, Some(secret)) => {
-            vec![("timestamp", now_ms.to_string()), ("sign", sign(secret, &format!("{now_ms}\n{secret}")))]
+            vec![
+                ("timestamp", now_ms.to_string()),
+                ("sign", sign(secret, &format!("{now_ms}\n{secret}"))),
+            ]
         }
         (Kind::Ntfy, _) => {
             let priority = if message.is_critical { "high" } else { "default" }.to_owned();
-            vec![("title", message.title.clone()), ("click", message.url.clone()), ("priority", priority)]
+            vec![
+                ("title", message.title.clone()),
+                ("click", message.url.clone()),
+                ("priority", priority),
+            ]
         }
         _ => Vec::new(),
     }
 }
 
-fn json(kind: Kind, url: &Url, secret: Option<&str>, message: &Message, now_ms: u64) -> Option<Value> {
+fn json(
+    kind: Kind,
+    url: &Url,
+    secret: Option<&str>,
+    message: &Message,
+    now_ms: u64,
+) -> Option<Value> {
     let text = &message.text;
     Some(match kind {
         Kind::Heartbeat | Kind::Mail | Kind::Ntfy => return None,
@@ -187,7 +204,9 @@ pub fn outcome(kind: Kind, status: u16, body: &str) -> Outcome {
     };
     match (status, code) {
         (200..300, Some(0)) => Outcome::Delivered,
-        (200..300, Some(_)) | (400 | 413 | 414 | 422 | 431, _) if kind != Kind::Heartbeat => Outcome::Refused,
+        (200..300, Some(_)) | (400 | 413 | 414 | 422 | 431, _) if kind != Kind::Heartbeat => {
+            Outcome::Refused
+        }
         _ => Outcome::Failed,
     }
 }

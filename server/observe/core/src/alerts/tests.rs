@@ -151,7 +151,7 @@ fn warning(id: &str) -> Concern {
 }
 
 fn lost_agent(apps: &[&str]) -> Concern {
-    let subject = Subject::Agent { id: "S2".to_owned(), host: "n2".to_owned() };
+    let subject = Subject::Agent { id: "S2".to_owned(), host: "n2".to_owned(), name: None };
     let apps = Vec::from_iter(apps.iter().map(|it| (*it).to_owned()));
     Concern::new(Severity::Warning, subject, Cause::AgentLost { tasks: apps.len(), apps })
 }

@@ -26,7 +26,20 @@ pub fn concerns(snapshot: &Snapshot, reports: &BTreeMap<LinkId, Arc<UseReport>>)
         .chain(drains(snapshot))
         .chain(disks)
         .chain(guarantees(snapshot))
+        .map(|it| with_name(it, snapshot))
         .collect()
+}
+
+fn with_name(mut concern: Concern, snapshot: &Snapshot) -> Concern {
+    if let Subject::Agent { id, name, .. } = &mut concern.subject
+        && let Some(id) = AgentId::named(id)
+    {
+        let present = snapshot.agents.get(&id).map(|it| &it.description.info);
+        let awaited = || snapshot.recovered_agents.get(&id).map(|it| &it.description.info);
+        let lost = || snapshot.unreachable_agents.get(&id).map(|it| &it.record.description.info);
+        *name = present.or_else(awaited).or_else(lost).and_then(model::v1::machine_name);
+    }
+    concern
 }
 
 fn disk(agent: &Agent, report: Option<&UseReport>) -> impl Iterator<Item = Concern> + use<> {
@@ -65,7 +78,7 @@ fn guarantees(snapshot: &Snapshot) -> impl Iterator<Item = Concern> {
 }
 
 fn subject(agent: &Agent) -> Subject {
-    Subject::Agent { id: agent.id.to_string(), host: agent.hostname().to_owned() }
+    Subject::Agent { id: agent.id.to_string(), host: agent.hostname().to_owned(), name: None }
 }
 
 fn apps<'a>(tasks: impl IntoIterator<Item = &'a TaskId>) -> Vec<String> {
@@ -91,7 +104,7 @@ fn lost(snapshot: &Snapshot) -> Vec<Concern> {
             return None;
         }
         let tasks = tasks.remove(id).unwrap_or_default();
-        let subject = Subject::Agent { id: id.to_string(), host: host.clone() };
+        let subject = Subject::Agent { id: id.to_string(), host: host.clone(), name: None };
         let cause = Cause::AgentLost { tasks: tasks.len(), apps: apps(tasks) };
         Some(Concern {
             since_ms: Some(millis(agent.since)),
@@ -110,7 +123,11 @@ fn silent(snapshot: &Snapshot) -> impl Iterator<Item = Concern> {
         let host = agent.map(|it| it.hostname()).or_else(awaited)?.to_owned();
         let tasks = Vec::from_iter(agent.iter().flat_map(|it| &it.tasks).map(|(_, task)| task));
         let cause = Cause::AgentLost { tasks: tasks.len(), apps: apps(tasks) };
-        Some(Concern::new(Severity::Warning, Subject::Agent { id: id.to_string(), host }, cause))
+        Some(Concern::new(
+            Severity::Warning,
+            Subject::Agent { id: id.to_string(), host, name: None },
+            cause,
+        ))
     })
 }
 

@@ -235,7 +235,7 @@ impl<'a> Diagnosis<'a> {
             Cause::OutOfMemory { limit: Some(limit) } if !current.is_pod() => {
                 Some(Fix::Raise { resource: Resource::Mem, to: (2.0 * limit).ceil().max(32.0) })
             }
-            _ => None,
+            _ => failure::cure_for_image(&concern.cause),
         };
         concern.fixes = raise.into_iter().chain(self.undo(app)).chain([Fix::Edit]).collect();
         Some(concern)
@@ -259,6 +259,7 @@ impl<'a> Diagnosis<'a> {
         // A task that the master has dropped has no cause of its own, but the delay that follows keeps the app down.
         let is_delayed = entry.is_some_and(|it| !it.is_overdue(self.now));
         let cause = cause_of(self.snapshot, app, failure).or(is_delayed.then_some(Cause::Failed))?;
+        let cause = failure::refined(cause, &failure.message);
         let task = Witness {
             id: failure.task.to_string(),
             host: failure.host.clone(),

@@ -3,7 +3,8 @@
 use console_data::with_short_digests;
 use model::TaskState;
 use model::cause::EndCause;
-use wire::attention::Cause;
+use model::content::IMAGE_HOST;
+use wire::attention::{Cause, Fix};
 use wire::changes::{Failure, FailureKind};
 
 /// `None` if the task did not fail by itself, but was lost with its machine. `limit` is its memory limit in MiB.
@@ -22,6 +23,28 @@ pub fn cause(end: &EndCause, limit: Option<f64>) -> Option<Cause> {
         EndCause::MachineLost => return None,
         EndCause::Other => Cause::Failed,
     })
+}
+
+/// The same cause, or what the task's `message` makes of it.
+pub(super) fn refined(cause: Cause, message: &str) -> Cause {
+    match cause {
+        Cause::PullFailed { image } if model::cause::is_rate_limit(message) => {
+            Cause::PullLimited { image }
+        }
+        other => other,
+    }
+}
+
+/// A pin outlives its image where a registry deletes those without a tag.
+pub(super) fn cure_for_image(cause: &Cause) -> Option<Fix> {
+    let command = match cause {
+        Cause::PullLimited { .. } => "sudo docker login  # on each agent, or use a mirror",
+        Cause::ImageNotFound { image } if image.contains('@') && !image.starts_with(IMAGE_HOST) => {
+            "ekiden deploy --pull"
+        }
+        _ => return None,
+    };
+    Some(Fix::Run { command: command.to_owned() })
 }
 
 /// The state to show for a task of the history, and its cause. `named` is missing in the records of earlier versions.
@@ -67,5 +90,33 @@ pub fn has_run(cause: &Cause) -> bool {
                 | Cause::TimedOut
                 | Cause::Failed
         ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rate_limit_and_a_pin_that_its_registry_has_dropped_get_their_cures() {
+        let cure = |end: fn(String) -> EndCause, name: &str, message| {
+            let image = format!("{name}@sha256:{}", "1".repeat(64));
+            match cure_for_image(&refined(cause(&end(image), None).unwrap(), message)) {
+                Some(Fix::Run { command }) => command,
+                _ => String::new(),
+            }
+        };
+        for message in [
+            "toomanyrequests: You have reached your pull rate limit",
+            "unexpected status: 429 Too Many Requests",
+        ] {
+            assert!(cure(EndCause::PullFailed, "nginx", message).contains("docker login"));
+        }
+        assert_eq!(cure(EndCause::ImageNotFound, "nginx:1", ""), "ekiden deploy --pull");
+        assert_eq!(
+            cure(EndCause::ImageNotFound, "ekiden.invalid/a", "")
+                + &cure(EndCause::PullFailed, "nginx", "EOF"),
+            ""
+        );
     }
 }

@@ -12,6 +12,6 @@ pub fn concerns(network: &Snapshot) -> impl Iterator<Item = Concern> {
             .machines()
             .get(id)
             .map_or_else(|| id.to_string(), |it| it.address.to_string());
-        Some(Concern::new(severity, Subject::Agent { id: id.to_string(), host }, cause))
+        Some(Concern::new(severity, Subject::Agent { id: id.to_string(), host, name: None }, cause))
     })
 }

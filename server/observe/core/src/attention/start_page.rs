@@ -55,7 +55,11 @@ mod tests {
 
     /// The positions of what `page` keeps of two failing apps and two lost agents, one of which had an app.
     fn kept(page: StartPage, targets: &[Target]) -> (Vec<usize>, [usize; 2]) {
-        let agent = |host: &str| Subject::Agent { id: format!("S-{host}"), host: host.to_owned() };
+        let agent = |host: &str| Subject::Agent {
+            id: format!("S-{host}"),
+            host: host.to_owned(),
+            name: None,
+        };
         let all = [
             (app("/shop/web"), Cause::ExitStatus { status: 3 }),
             (app("/shopping"), Cause::Failed),

@@ -48,13 +48,17 @@ pub(super) async fn send(receiver: &Receiver, access: &Access, message: &Message
         }
         let next = attempt(receiver, access, &shorter).await;
         if next.outcome == Outcome::Delivered {
-            problems.push(format!("only a shortened message was accepted; a longer one got: {}", last.answer));
+            problems.push(format!(
+                "only a shortened message was accepted; a longer one got: {}",
+                last.answer
+            ));
         }
         last = next;
     }
     let is_delivered = last.outcome == Outcome::Delivered;
     problems.splice(..0, last.refused);
-    let problem = (is_delivered && !problems.is_empty()).then(|| discreet(&problems.join("; "), access));
+    let problem =
+        (is_delivered && !problems.is_empty()).then(|| discreet(&problems.join("; "), access));
     Answer { is_delivered, answer: discreet(&last.answer, access), problem }
 }
 
@@ -76,7 +80,8 @@ async fn attempt(receiver: &Receiver, access: &Access, message: &Message) -> Att
 async fn post(kind: Kind, access: &Access, message: &Message) -> anyhow::Result<Attempt> {
     let Request { url, body, headers } =
         Request::new(kind, access, message, now_ms()).map_err(anyhow::Error::msg)?;
-    let client = reqwest::Client::builder().redirect(Policy::none()).no_proxy().user_agent("ekiden");
+    let client =
+        reqwest::Client::builder().redirect(Policy::none()).no_proxy().user_agent("ekiden");
     let client = match &access.ca {
         Some(pem) => client.tls_backend_preconfigured(Trust::of(pem)?.client()?),
         None if url.scheme() == "http" => client.tls_certs_only([]),
@@ -93,7 +98,8 @@ async fn post(kind: Kind, access: &Access, message: &Message) -> anyhow::Result<
         Some(body) => client.post(url).body(body),
         None => client.get(url),
     };
-    let mut response = match request.headers(all).send().await.map_err(reqwest::Error::without_url) {
+    let mut response = match request.headers(all).send().await.map_err(reqwest::Error::without_url)
+    {
         Ok(response) => response,
         // Many servers hang up on a body that is too long, before their answer can be read.
         Err(error) if !error.is_connect() && is_long => {

@@ -151,7 +151,7 @@ fn crash(id: &str) -> Concern {
 }
 
 fn lost_agent() -> Concern {
-    let subject = Subject::Agent { id: "S2".to_owned(), host: "n2".to_owned() };
+    let subject = Subject::Agent { id: "S2".to_owned(), host: "n2".to_owned(), name: None };
     let apps = vec!["/bank/web".to_owned(), "/shop/web".to_owned()];
     Concern::new(Severity::Warning, subject, Cause::AgentLost { tasks: 2, apps })
 }
@@ -209,15 +209,22 @@ async fn a_receiver_with_little_room_hears_of_a_large_outage_and_its_test_says_s
     let (folder, (url, mut arrivals, _server)) = (tempfile::tempdir().unwrap(), hooks().await);
     let leader = Leader::start(folder.path()).await;
     for kind in ["slack", "webhook"] {
-        let settings = json!({"address": format!("{url}/narrow"), "kind": kind, "headers": ["X-Team: shop"]});
+        let settings =
+            json!({"address": format!("{url}/narrow"), "kind": kind, "headers": ["X-Team: shop"]});
         leader.send("PUT receivers/a", settings).await;
         let answer = leader.send("POST receivers/a/test", Value::Null).await;
-        assert!(answer["is_delivered"] == true && answer["problem"].to_string().contains("shortened"), "{answer}");
+        assert!(
+            answer["is_delivered"] == true && answer["problem"].to_string().contains("shortened"),
+            "{answer}"
+        );
         assert_eq!(arrivals.recv().await.unwrap().0["x-team"], "shop");
     }
     leader.open((0..24).map(|it| crash(&format!("/shop/a{it}"))).collect()).await;
     let body: Value = arrivals.recv().await.unwrap().1.parse().unwrap();
-    assert!(body["omitted"] == 24 && body["text"].to_string().contains("exits with status 1"), "{body}");
+    assert!(
+        body["omitted"] == 24 && body["text"].to_string().contains("exits with status 1"),
+        "{body}"
+    );
     until(async || {
         let all = leader.send("GET alerts", Value::Null).await;
         all["alerts"].as_array()?.iter().all(|it| it["sent"][0]["receiver"] == "a").then_some(())

@@ -22,7 +22,7 @@ fn unplaced(id: &str, running: u32) -> Concern {
 }
 
 fn agent(cause: Value) -> Concern {
-    let subject = Subject::Agent { id: "S1".to_owned(), host: "node".to_owned() };
+    let subject = Subject::Agent { id: "S1".to_owned(), host: "node".to_owned(), name: None };
     Concern::new(Severity::Warning, subject, serde_json::from_value(cause).unwrap())
 }
 

@@ -69,7 +69,12 @@ mod tests {
         let signed = CertificateParams::new(["mail.test".to_owned()]).unwrap();
         let signed = signed.signed_by(&KeyPair::generate().unwrap(), &issuer).unwrap();
         let trust = Trust::of(&named.pem()).unwrap();
-        let cases = [(&named, "mail.test"), (&signed, "mail.test"), (&signed, "other.test"), (&other, "mail.test")];
+        let cases = [
+            (&named, "mail.test"),
+            (&signed, "mail.test"),
+            (&signed, "other.test"),
+            (&other, "mail.test"),
+        ];
         let trusted = cases.map(|(it, host)| trust.check(vec![it.der().to_vec()], host).is_ok());
         assert_eq!(trusted, [true, true, false, false]);
         assert!(Trust::of("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----").is_err());

@@ -144,7 +144,7 @@ fn errors_name_the_option_and_its_value() {
     for (key, value, reason) in [
         ("volumes", "/a", "unknown flag: --volumes"),
         ("v", "/a", "unknown flag: --v"),
-        ("env", "A", "invalid argument \"A\" for \"--env\" flag: expected NAME=VALUE"),
+        ("env", "=A", "invalid argument \"=A\" for \"--env\" flag: expected NAME=VALUE"),
         ("init", "", "invalid argument \"\" for \"--init\" flag: expected true or false"),
         ("volume", "relative", "the path must be absolute"),
         ("volume", "~/a:/b", "the source must be a path or the name of a volume"),

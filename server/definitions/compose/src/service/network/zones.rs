@@ -57,18 +57,15 @@ impl Reader<'_, '_> {
             return if key == DEFAULT { Ok((own, false)) } else { Err(user.place.has(unknown)) };
         };
         as_name(key).ok_or_else(|| network.expected("my-network"))?;
-        let (is_external, former_name) = match network.at("external")? {
-            Some(it) if it.is_map() => (true, it.at("name")?),
-            it => (it.map(Node::switch).transpose()? == Some(true), None),
-        };
+        let is_external = network.read("external", Node::switch)? == Some(true);
         // Every zone spans the cluster, and takes any container.
         network.at("attachable")?;
         if let Some(driver) = network.at("driver")?
             && !matches!(driver.text()?, "bridge" | "overlay" | "")
         {
-            self.cx.warn(driver, Problem::NoEffect);
+            self.cx.warn(driver, Problem::OtherWay(crate::Way::Networks));
         }
-        let name = match network.at("name")?.or(former_name).filter(|it| it.text() != Ok("")) {
+        let name = match network.at("name")?.filter(|it| it.text() != Ok("")) {
             Some(name) => zone_name(name)?,
             None if is_external => key.to_owned(),
             None => own,

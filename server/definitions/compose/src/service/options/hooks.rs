@@ -46,7 +46,7 @@ impl Reader<'_, '_> {
             && privileged.switch()?
             && self.node.read("privileged", Node::switch)? != Some(true)
         {
-            self.cx.warn(privileged, Problem::NoEffect);
+            self.cx.warn(privileged, Problem::OtherWay(crate::Way::Privileges));
         }
         Ok(hook)
     }

@@ -8,7 +8,7 @@ use model::content::Digest;
 use model::protocol::OwnLabel;
 use model::{Role, TaskState, Timestamp};
 use serde_json::{Value, json};
-use wire::projects::Source;
+use wire::projects::{Action, Source};
 
 use super::named::user;
 use super::operator::{apps, cluster, deploying, marked, marked_with};
@@ -345,6 +345,56 @@ fn a_projects_files_outlast_its_changes_and_what_a_job_had_does_not() {
     world.restart();
     assert_eq!((world.parts(), is_kept(&world)), (all('b'), false));
     assert_eq!(world.records.keys().filter(|it| it.contains("/changes/")).count(), 2);
+}
+
+#[test]
+fn a_project_stops_and_starts_in_order_and_gets_its_numbers_back() {
+    let project = |spare: u32| {
+        let web = marked_with("/shop/web", 2, 'a', json!({"dependencies": ["/shop/db"]}));
+        let group = apps([marked("/shop/db", 1, 'a'), web, marked("/shop/spare", spare, 'a')]);
+        Project { group, ..shop(char::from_digit(spare, 10).unwrap()) }
+    };
+    let mut world = cluster();
+    for spare in [1, 0] {
+        world.up(project(spare));
+    }
+    let numbers =
+        |world: &World| ["/shop/db", "/shop/web", "/shop/spare"].map(|it| world.marks(it).len());
+    world.loses_kills = true;
+    world.group("/shop", GroupChange::Act(Action::Stop)).unwrap();
+    world.restart();
+    let is_wanted = |app| world.instances(app).iter().all(|it| it.is_wanted());
+    assert_eq!(["/shop/db", "/shop/web"].map(is_wanted), [true, false]);
+    world.loses_kills = false;
+    world.wait(120);
+    assert_eq!(numbers(&world), [0, 0, 0]);
+    world.group("/shop", GroupChange::Act(Action::Start)).unwrap();
+    world.wait(10);
+    assert_eq!(numbers(&world), [1, 2, 0], "the file has turned the third off");
+    let before = world.live_tasks();
+    world.group("/shop", GroupChange::Act(Action::Restart)).unwrap();
+    world.wait(10);
+    assert!(
+        numbers(&world) == [1, 2, 0] && world.live_tasks().iter().all(|it| !before.contains(it))
+    );
+    world.group("/shop/spare", GroupChange::Act(Action::Start)).unwrap();
+    world.wait(10);
+    assert_eq!(numbers(&world), [1, 2, 1]);
+    world.assert_stored();
+}
+
+#[test]
+fn a_partial_project_leaves_the_other_apps_and_jobs_until_the_next_whole_one() {
+    let mut world = cluster();
+    world.up(shop('a'));
+    let (group, jobs) = (apps([marked("/shop/db", 1, 'b')]), Some(vec![nightly("dump", 'b')]));
+    world.up(Project { group, jobs, is_partial: true, ..shop('a') });
+    assert_eq!(
+        (world.parts(), world.marks("/shop/db")),
+        ("web=a dump=b report=a key=a file=a".to_owned(), "b".to_owned())
+    );
+    world.up(shop('a'));
+    assert_eq!((world.parts(), world.marks("/shop/db")), (all('a'), String::new()));
 }
 
 #[test]

@@ -161,13 +161,18 @@ fn check_summary(state: &Snapshot, name: &Name, summary: &Summary) -> Result<(),
     summary.image.iter().try_for_each(|it| check_platform(state, &it.platform))
 }
 
-/// Variants such as the `v8` of `linux/arm64/v8` are left to the engine.
-fn check_platform(state: &Snapshot, platform: &str) -> Result<(), ApiError> {
+/// Those of the agents that have an engine.
+pub(super) fn platforms(state: &Snapshot) -> BTreeSet<&str> {
     let has_engine =
         |id| state.roster.agents.get(id).is_some_and(|it| !Lack::Docker.is_in(&it.attributes));
     let engines =
         state.content.agents.iter().filter(|(id, it)| has_engine(*id) && !it.platform.is_empty());
-    let all = BTreeSet::from_iter(engines.map(|(_, it)| &*it.platform));
+    engines.map(|(_, it)| &*it.platform).collect()
+}
+
+/// Variants such as the `v8` of `linux/arm64/v8` are left to the engine.
+fn check_platform(state: &Snapshot, platform: &str) -> Result<(), ApiError> {
+    let all = platforms(state);
     let fits = |it: &&str| it.split('/').take(2).eq(platform.split('/').take(2));
     let Some(first) = all.first().filter(|_| !platform.is_empty() && !all.iter().any(fits)) else {
         return Ok(());

@@ -84,8 +84,15 @@ pub(super) async fn compare(api: Api, request: Request) -> Result<Json<Compariso
     let ask = async |agent: &content_core::Agent, folder: &Folder| {
         let question =
             calls::Compare { folder: folder.clone(), tree, overwrites: overwrite, merges };
-        let calls::Comparison { is_written, changes, change_count, conflicts, count } =
+        let calls::Comparison { is_written, changes, change_count, conflicts, count, shortage } =
             api.call(agent, (COMPARE, LONG_CALL), &question).await?;
+        if let Some(why) = shortage.filter(|_| !is_written || policy == Some(FolderPolicy::Sync)) {
+            return Err(ApiError::unprocessable(format!(
+                "the new files of {} do not fit on {}: {why}",
+                path.name(),
+                agent.host
+            )));
+        }
         Ok::<_, ApiError>(is_written.then(|| Comparison {
             host: agent.host.to_string(),
             changes,

@@ -31,7 +31,14 @@ pub(super) async fn list(api: Api, method: Method, uri: Uri) -> Result<Json<List
             || used.contains(root)
             || item.names.iter().any(|it| it.group.is_within(&group))
     };
-    Ok(Json(Listing { unavailable, items: items(&state, is_meant), ties: ties(&state, &group) }))
+    let whole = api.unfiltered_snapshot().await?;
+    let platforms = super::claims::platforms(&whole).into_iter().map(str::to_owned).collect();
+    Ok(Json(Listing {
+        unavailable,
+        items: items(&state, is_meant),
+        ties: ties(&state, &group),
+        platforms,
+    }))
 }
 
 /// The items that `is_meant` accepts, the newest first.

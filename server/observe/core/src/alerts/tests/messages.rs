@@ -141,21 +141,17 @@ fn a_refusal_with_status_200_is_no_delivery_and_no_answer_has_a_secret() {
         (Kind::Feishu, r#"{"code":0}"#, r#"{"code":19021}"#),
     ] {
         assert_eq!(
-            [(200, good), (200, bad), (500, good)].map(|it| outcome(kind, it.0, it.1) == Outcome::Delivered),
+            [(200, good), (200, bad), (500, good)]
+                .map(|it| outcome(kind, it.0, it.1) == Outcome::Delivered),
             [true, false, false]
         );
     }
     let access = access("https://ann:pw@hooks.test/hook/token12345?key=key1234567", Some("SECabc"));
-    let echo = discreet(
-        "404 hooks.test has no\n/hook/token12345?key=key1234567 pw SECabc\x1b",
-        &access,
-    );
+    let echo =
+        discreet("404 hooks.test has no\n/hook/token12345?key=key1234567 pw SECabc\x1b", &access);
     assert_eq!(echo, "404 hooks.test has no ***?*** *** ***");
     let short = self::access("http://hooks.test/a/SECRETF", None);
-    assert_eq!(
-        discreet("Cannot POST /a/SECRETF: SECRETF", &short),
-        "Cannot POST ***: ***"
-    );
+    assert_eq!(discreet("Cannot POST /a/SECRETF: SECRETF", &short), "Cannot POST ***: ***");
 }
 
 fn request(kind: Kind, message: &Message) -> Request {
@@ -168,7 +164,8 @@ fn a_test_is_as_long_as_the_longest_message_and_both_can_be_shortened() {
     let lines = ("错\"".repeat(100) + "\n").repeat(20);
     let long = Concern { task: Some(witness("n1", Some(&lines))), ..crash("/a") };
     for kind in Kind::ALL.into_iter().filter(|it| ![Kind::Mail, Kind::Heartbeat].contains(it)) {
-        let real = message(json!({"kind": kind}), (0..200).map(|id| alert(id, long.clone())).collect());
+        let real =
+            message(json!({"kind": kind}), (0..200).map(|id| alert(id, long.clone())).collect());
         let test = Message::test(&of_kind(json!({"kind": kind})), "http://m1:8080");
         let bytes = |it: &Message| request(kind, it).body.unwrap().len();
         assert!(test.text.len() >= real.text.len(), "{kind:?}");
@@ -182,7 +179,8 @@ fn a_test_is_as_long_as_the_longest_message_and_both_can_be_shortened() {
     let [short, _] = message(json!({}), vec![alert(1, long)]).shorter();
     let body: Value = request(Kind::Webhook, &short).body.unwrap().parse().unwrap();
     assert_eq!(json!([body["type"], body["alerts"], body["omitted"]]), json!(["alerts", [], 1]));
-    let outcomes = [400, 413, 401, 404, 429, 503].map(|it| outcome(Kind::Ntfy, it, "") == Outcome::Refused);
+    let outcomes =
+        [400, 413, 401, 404, 429, 503].map(|it| outcome(Kind::Ntfy, it, "") == Outcome::Refused);
     assert_eq!(outcomes, [true, true, false, false, false, false]);
 }
 
@@ -203,11 +201,17 @@ fn each_service_gets_the_members_that_it_reads_and_no_markup_of_users() {
     assert!(telegram["parse_mode"].is_null());
     let card = body(Kind::Teams)["attachments"][0]["content"].take();
     let run = &card["body"][1]["inlines"][0];
-    assert!(card["type"] == "AdaptiveCard" && run["type"] == "TextRun" && has(&run["text"], "**[pay]"), "{card}");
+    assert!(
+        card["type"] == "AdaptiveCard" && run["type"] == "TextRun" && has(&run["text"], "**[pay]"),
+        "{card}"
+    );
     let gotify = body(Kind::Gotify);
     assert!(gotify["priority"] == 8 && has(&gotify["message"], "?alert=1"), "{gotify}");
     assert!(made(Kind::Gotify).headers.contains(&("x-gotify-key".to_owned(), "tk_1".to_owned())));
     let Request { url, body, headers } = made(Kind::Ntfy);
-    assert!(body.unwrap().starts_with("[Critical] /a") && url.as_str().ends_with("&priority=high"), "{url}");
+    assert!(
+        body.unwrap().starts_with("[Critical] /a") && url.as_str().ends_with("&priority=high"),
+        "{url}"
+    );
     assert!(headers.contains(&("authorization".to_owned(), "Bearer tk_1".to_owned())));
 }

@@ -22,7 +22,10 @@ fn the_kind_follows_from_the_address_unless_it_was_chosen() {
         (json!({"address": "https://qyapi.weixin.qq.com/cgi-bin/webhook/send?key=x"}), Kind::WeCom),
         (json!({"address": "https://discord.com/api/webhooks/1/x"}), Kind::Discord),
         (json!({"address": "https://discord.com/api/webhooks/1/x/slack"}), Kind::Slack),
-        (json!({"address": "https://api.telegram.org/bot1:x/sendMessage?chat_id=2"}), Kind::Telegram),
+        (
+            json!({"address": "https://api.telegram.org/bot1:x/sendMessage?chat_id=2"}),
+            Kind::Telegram,
+        ),
         (json!({"address": "https://a.environment.api.powerplatform.com/x"}), Kind::Teams),
         (json!({"address": "https://ntfy.sh/x", "kind": "webhook"}), Kind::Webhook),
         (json!({"severity": "critical"}), Kind::Webhook),
@@ -105,8 +108,11 @@ fn headers_are_kept_like_a_secret_and_a_flawed_one_is_refused_without_its_value(
     let first = after(None, first).unwrap();
     let names = |settings| after(Some(&first), settings).unwrap().0.headers;
     assert_eq!(names(json!({"address": "https://a.test/y"})), ["X-Key"]);
-    assert!(names(json!({"address": "https://b.test/x"})).is_empty() && names(json!({"headers": [""]})).is_empty());
-    assert_eq!(crate::alerts::requests::discreet("bad key sesame", &first.1), "bad key ***");
+    assert!(
+        names(json!({"address": "https://b.test/x"})).is_empty()
+            && names(json!({"headers": [""]})).is_empty()
+    );
+    assert_eq!(requests::discreet("bad key sesame", &first.1), "bad key ***");
     for (settings, words) in [
         (json!({"headers": ["sesame"]}), "header 1 must be like"),
         (json!({"headers": ["A: 1", "B: sesame\r\nC: 2"]}), "header 2 must be like"),

@@ -28,7 +28,11 @@ pub(super) fn envelope(receiver: &Receiver) -> Result<MessageBuilder, String> {
     receiver.to.iter().try_fold(builder, |builder, to| Ok(builder.to(mailbox(to)?)))
 }
 
-pub(super) async fn send(receiver: &Receiver, access: &Access, message: &Message) -> Result<Attempt> {
+pub(super) async fn send(
+    receiver: &Receiver,
+    access: &Access,
+    message: &Message,
+) -> Result<Attempt> {
     let mail = envelope(receiver).map_err(Error::msg)?.subject(&message.title);
     let mail = mail.header(ContentType::TEXT_PLAIN).body(message.text.clone())?;
     let sender = mail.envelope().from().context("mail needs a sender in `from`")?;
@@ -53,11 +57,14 @@ async fn connect(access: &Access, sender: &Address) -> Result<AsyncSmtpConnectio
     }
     let tls = match smtp.security {
         Security::None => None,
-        Security::StartTls | Security::Tls => Some(tokio::task::spawn_blocking(|| tls.build()).await??),
+        Security::StartTls | Security::Tls => {
+            Some(tokio::task::spawn_blocking(|| tls.build()).await??)
+        }
     };
     let from_the_start = tls.clone().filter(|_| smtp.security == Security::Tls);
     let address = (smtp.host.as_str(), smtp.port);
-    let mut server = AsyncSmtpConnection::connect_tokio1(address, None, &hello, from_the_start, None).await?;
+    let mut server =
+        AsyncSmtpConnection::connect_tokio1(address, None, &hello, from_the_start, None).await?;
     if let Some(tls) = tls.filter(|_| smtp.security == Security::StartTls) {
         server.starttls(tls, &hello).await?;
     }
@@ -71,24 +78,38 @@ async fn connect(access: &Access, sender: &Address) -> Result<AsyncSmtpConnectio
     Ok(server)
 }
 
-async fn hand_over(server: &mut AsyncSmtpConnection, envelope: &Envelope, mail: &[u8]) -> Result<Attempt> {
-    let is_international = !mail.is_ascii() && server.server_info().supports_feature(Extension::SmtpUtfEight);
+async fn hand_over(
+    server: &mut AsyncSmtpConnection,
+    envelope: &Envelope,
+    mail: &[u8],
+) -> Result<Attempt> {
+    let is_international =
+        !mail.is_ascii() && server.server_info().supports_feature(Extension::SmtpUtfEight);
     let options = Vec::from_iter(is_international.then_some(MailParameter::SmtpUtfEight));
     server.command(Mail::new(envelope.from().cloned(), options)).await.map_err(whole)?;
     let mut refused = Vec::new();
     for to in envelope.to() {
         match server.command(Rcpt::new(to.clone(), Vec::new())).await {
             Ok(_) => {}
-            Err(error) if error.status().is_some() => refused.push(format!("{to} is refused: {error}")),
+            Err(error) if error.status().is_some() => {
+                refused.push(format!("{to} is refused: {error}"))
+            }
             Err(error) => return Err(error.into()),
         }
     }
     if refused.len() == envelope.to().len() {
-        return Ok(Attempt { outcome: Outcome::Failed, answer: refused.join("; "), refused: Vec::new() });
+        return Ok(Attempt {
+            outcome: Outcome::Failed,
+            answer: refused.join("; "),
+            refused: Vec::new(),
+        });
     }
     server.command(Data).await.map_err(whole)?;
     let (outcome, answer) = match server.message(mail).await {
-        Ok(reply) => (Outcome::Delivered, format!("{} {}", reply.code(), reply.first_line().unwrap_or_default())),
+        Ok(reply) => (
+            Outcome::Delivered,
+            format!("{} {}", reply.code(), reply.first_line().unwrap_or_default()),
+        ),
         Err(error) if error.is_permanent() => (Outcome::Refused, error.to_string()),
         Err(error) => (Outcome::Failed, error.to_string()),
     };
