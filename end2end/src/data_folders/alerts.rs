@@ -10,7 +10,7 @@ use crate::waiting::until;
 
 /// Leaves a receiver that is owed nothing, and a job whose failure is an open alert.
 pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
-    let settings = json!({"address": "http://127.0.0.1:1/hook", "secret": name, "groups": ["/nothing"], "language": "zh-CN"});
+    let settings = json!({"address": "http://127.0.0.1:1/hook", "secret": name, "headers": ["X-Team: ops"], "groups": ["/nothing"], "language": "zh-CN"});
     send("PUT", &cluster.marathon(&format!("{RECEIVERS_PATH}/{name}")), &settings)
         .await?
         .expect(200)?;

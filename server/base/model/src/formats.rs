@@ -7,7 +7,7 @@
 /// The feature level of this release. Each release raises it by one.
 pub const LEVEL: u16 = 24;
 /// The sample of what this build stores, in `end2end/fixtures/data-folders`.
-pub const DATA_FOLDER: &str = "sleep";
+pub const DATA_FOLDER: &str = "receivers";
 
 // The files of one machine. Nobody else reads them, so they need no level. The history and the
 // crate `migrations` count their own migrations.
