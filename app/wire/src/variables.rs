@@ -144,5 +144,5 @@ fn closing_brace(text: &str) -> Option<usize> {
         }
     }
     // As in Compose, a default may have a brace that it does not close.
-    text.find('}')
+    text.find('}').filter(|at| !text[..*at].replace("$$", "").contains("${"))
 }

@@ -5,6 +5,7 @@ use std::fmt;
 use std::net::IpAddr;
 
 use model::PathId;
+use model::docker::SHARED_NAME_PREFIX;
 use serde_json::{Value, json};
 use wire::content::FolderPolicy;
 use wire::marathon::additions::SERVICE;
@@ -196,8 +197,12 @@ fn snapshots(root: &Node, cx: &mut Context<'_>) -> Result<BTreeMap<String, Snaps
             }
         };
         let folder = || cx.layout.at(written).map(|it| folder_name(&it.path));
-        let name = cx.volumes.iter().find(|(name, key)| *name == written || *key == written);
-        let name = name.map(|it| it.0.clone()).or_else(folder);
+        let declared = root.at("volumes")?.map_or(Ok(None), |it| it.member(written))?;
+        let shared = declared.map_or(Ok(None), |it| it.read("name", Node::text))?;
+        let mut names = [written.to_owned()]
+            .into_iter()
+            .chain(shared.map(|it| format!("{SHARED_NAME_PREFIX}{it}")));
+        let name = names.find(|it| cx.volumes.contains_key(it)).or_else(folder);
         match name {
             Some(name) => drop(all.insert(name, choice)),
             None => cx.warn(item, Problem::NoEffect),

@@ -375,7 +375,8 @@ async fn the_description_and_the_metrics_agree_with_the_answers() {
     let document = leader.send("GET openapi.json", Value::Null).await;
     leader.open(vec![crash("/a")]).await;
     let list = leader.send("GET alerts", Value::Null).await;
-    let beat = json!({"address": "http://127.0.0.1:1", "kind": "heartbeat"});
+    let beat =
+        json!({"address": "http://127.0.0.1:1", "kind": "heartbeat", "headers": ["X-Team: ops"]});
     let names = |it: &Value| BTreeSet::from_iter(it.as_object().unwrap().keys().cloned());
     for (schema, value) in [
         ("AlertList", &list),
