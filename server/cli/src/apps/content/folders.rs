@@ -40,6 +40,7 @@ impl Release<'_> {
     }
 
     /// Says which apps cannot leave their machines, and why. The deployment is over, so nothing here can fail it.
+    /// The `VOLUME`s of an image are named only if that `is_news`, but a folder always, since its first write comes at any time.
     pub(in crate::apps) async fn tell_ties(
         &self,
         definition: &Definition,
@@ -60,7 +61,7 @@ impl Release<'_> {
             let hosts = hosts(
                 written.iter().map(|it| &*it.host).filter(|host| mounts_on(volumes, id, host)),
             );
-            lines.extend(hosts.filter(|_| is_news(id)).map(|it| {
+            lines.extend(hosts.map(|it| {
                 format!("{id} is tied to {it}, since {} has been written to there.", mount.name)
             }));
         }
