@@ -1,6 +1,6 @@
 //! Stores the service of a profile as a job, for `ekiden run`.
 //!
-//! **Invariant:** it adds what is missing, and changes no service, secret or file that the project has.
+//! **Invariant:** it adds what is missing, and changes no service or secret that the project has.
 
 use anyhow::Result;
 use compose::Project;
