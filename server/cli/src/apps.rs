@@ -15,7 +15,7 @@ pub(crate) mod deploy;
 mod diff;
 pub(crate) mod domains;
 pub(crate) mod exec;
-mod finding;
+pub(crate) mod finding;
 pub(crate) mod jobs;
 pub(crate) mod logs;
 pub(crate) mod network;

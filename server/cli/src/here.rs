@@ -5,14 +5,20 @@ use std::sync::OnceLock;
 
 use anyhow::{Context as _, Result};
 use compose::id_of;
+use host::text::inert;
 use model::PathId;
 
 use crate::apps::compose::{Outline, outline_here};
+use crate::apps::finding::NoComposeFile;
 
 /// The files are read only if a name needs them, and only once.
+fn read() -> &'static Result<Outline> {
+    static FOUND: OnceLock<Result<Outline>> = OnceLock::new();
+    FOUND.get_or_init(outline_here)
+}
+
 fn project() -> Option<&'static Outline> {
-    static FOUND: OnceLock<Option<Outline>> = OnceLock::new();
-    FOUND.get_or_init(|| outline_here().ok()).as_ref()
+    read().as_ref().ok()
 }
 
 /// The group that a plain `ekiden deploy` would change.
@@ -22,7 +28,18 @@ pub(crate) fn group() -> Result<PathId> {
 
 /// Reads an argument that names an app, a job or a group.
 pub(crate) fn id(text: &str) -> Result<PathId, String> {
-    resolve(text, if text.contains('/') { None } else { project() })
+    if text.contains('/') {
+        return resolve(text, None);
+    }
+    match read() {
+        Ok(project) => resolve(text, Some(project)),
+        Err(error) if error.is::<NoComposeFile>() => resolve(text, None),
+        // The name may be that of a service, and the app of that name at the top is another.
+        Err(error) => Err(format!(
+            "the project in this folder cannot be read: {}; correct it, or give an id that begins with `/`",
+            inert(&format!("{error:#}"))
+        )),
+    }
 }
 
 /// Reads an argument that names an app or something else, such as a volume.

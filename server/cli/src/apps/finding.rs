@@ -22,6 +22,10 @@ const OVERRIDES: [&str; 4] = [
     "docker-compose.override.yaml",
 ];
 
+#[derive(Debug, thiserror::Error)]
+#[error("neither {} nor a folder above it has one of {}; name the file to deploy", .0.display(), NAMES.join(", "))]
+pub(crate) struct NoComposeFile(PathBuf);
+
 #[derive(Debug, Default)]
 struct Found {
     files: Vec<PathBuf>,
@@ -116,13 +120,7 @@ fn find(start: &Path, chosen: &[PathBuf], shell: BTreeMap<String, String>) -> Re
         }
     } else {
         let folder = start.ancestors().find(|it| !existing(it, NAMES).is_empty());
-        let folder = folder.with_context(|| {
-            format!(
-                "neither {} nor a folder above it has one of {}; name the file to deploy",
-                start.display(),
-                NAMES.join(", ")
-            )
-        })?;
+        let folder = folder.ok_or_else(|| NoComposeFile(start.to_owned()))?;
         for all in [NAMES, OVERRIDES].map(|it| existing(folder, it)) {
             if let [first, others @ ..] = &all[..] {
                 found.files.push(folder.join(first));
