@@ -14,8 +14,8 @@ use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use host::clock::Clock;
 use host::trouble::Trouble;
 use instant_acme::{
-    Account, AccountBuilder, AuthorizationStatus, ChallengeType, Identifier, NewAccount, NewOrder,
-    OrderStatus, RetryPolicy,
+    Account, AccountBuilder, AuthorizationStatus, ChallengeType, NewAccount, OrderStatus,
+    RetryPolicy,
 };
 use net::certificate::authority::{is_directory, is_email};
 use net::certificate::{names, pem, renewal_ms};
@@ -212,18 +212,8 @@ impl Orderer<'_> {
         let account = account.with_context(|| {
             format!("cannot load or register the ACME account at {}", self.authority.directory)
         })?;
-        let hosts = [Identifier::Dns(host.to_owned())];
-        // Let's Encrypt exempts a renewal that names its predecessor from all limits. The predecessor may be of another
-        // authority or account, or have been named already, so a refusal is not the end.
-        let earlier = state.certificates.get(&names::of_issued(host)).and_then(advice::identifier);
-        let renewal = match earlier {
-            Some(earlier) => account.new_order(&NewOrder::new(&hosts).replaces(earlier)).await.ok(),
-            None => None,
-        };
-        let order = match renewal {
-            Some(order) => Ok(order),
-            None => account.new_order(&NewOrder::new(&hosts)).await,
-        };
+        let earlier = state.certificates.get(&names::of_issued(host));
+        let order = advice::new_order(&account, host, earlier).await;
         if let Err(instant_acme::Error::Api(problem)) = &order
             && problem.r#type.as_deref() == Some(UNKNOWN_ACCOUNT)
         {

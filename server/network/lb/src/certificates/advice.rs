@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use instant_acme::{Account, CertificateIdentifier};
+use instant_acme::{Account, CertificateIdentifier, Identifier, NewOrder, Order};
 use model::Timestamp;
 use net::certificate::names;
 use rustls::pki_types::CertificateDer;
@@ -78,7 +78,7 @@ impl Advice {
 }
 
 /// What the authority knows a certificate by.
-pub(super) fn identifier(certificate: &Certificate) -> Option<CertificateIdentifier<'static>> {
+fn identifier(certificate: &Certificate) -> Option<CertificateIdentifier<'static>> {
     let leaf = CertificateDer::from_pem_slice(certificate.pem.0.as_bytes()).ok()?;
     Some(CertificateIdentifier::try_from(&leaf).ok()?.into_owned())
 }
@@ -91,3 +91,22 @@ pub(super) async fn ask(account: &Account, certificate: &Certificate) -> Option<
         [info.suggested_window.start, info.suggested_window.end].map(|at| at.unix_timestamp());
     Some(rand::random_range(start..=end.max(start)).saturating_mul(1_000))
 }
+
+/// Let's Encrypt exempts a renewal that names its predecessor from all limits. The predecessor may be of another
+/// authority or account, or have been named already, so a refusal is not the end.
+pub(super) async fn new_order(
+    account: &Account,
+    host: &str,
+    earlier: Option<&Certificate>,
+) -> Result<Order, instant_acme::Error> {
+    let hosts = [Identifier::Dns(host.to_owned())];
+    if let Some(earlier) = earlier.and_then(identifier)
+        && let Ok(order) = account.new_order(&NewOrder::new(&hosts).replaces(earlier)).await
+    {
+        return Ok(order);
+    }
+    account.new_order(&NewOrder::new(&hosts)).await
+}
+
+#[cfg(test)]
+mod tests;
