@@ -302,7 +302,7 @@ fn Cells(row: Memo<InstanceRow>, detail: Memo<AppDetail>) -> impl IntoView {
             </span>
             <span class="sub mono">{endpoints}</span>
         </td>
-        <td data-l=words.host data-testid="cell-host">{move || row.with(|row| row.host.clone())}</td>
+        <td data-l=words.host data-testid="cell-host">{move || row.with(|row| row.machine.as_ref().unwrap_or(&row.host).clone())}</td>
         <td data-l=words.health data-testid="cell-health"><Health healthy=Signal::derive(move || row.with(|row| row.healthy))/>{health_failure}{check}</td>
         <td data-l=words.status data-testid="cell-status">
             {move || row.with(status_label)}

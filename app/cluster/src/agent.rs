@@ -45,7 +45,7 @@ type Data = (AgentDetail, Option<WhatIf>);
 fn agent(live: Live<Data>, charts: LiveCharts) -> impl IntoView {
     let words = ClusterWords::here();
     let id = live.pick(|(detail, _)| detail.agent.id.clone());
-    let host = live.pick(|(detail, _)| detail.agent.host.clone());
+    let host = live.pick(|(detail, _)| detail.agent.name().to_owned());
     let state = live.pick(|(detail, _)| detail.agent.state);
     let row = live.pick(|(detail, _)| detail.agent.clone());
     let reserved = live.pick(|(detail, _)| detail.reserved.clone());

@@ -78,7 +78,7 @@ pub(super) fn leaving_links(agent: &AgentRow) -> AnyView {
 pub(super) fn menu(agent: Memo<AgentRow>) -> Option<AnyView> {
     let anchor = move || agent.with_untracked(|agent| format!("menu-{}", agent.id));
     let label =
-        agent.with_untracked(|agent| format!("{}: {}", SwitchWords::here().actions, agent.host));
+        agent.with_untracked(|agent| format!("{}: {}", SwitchWords::here().actions, agent.name()));
     may_operate().then(|| {
         view! {
             <button type="button" class="btn quiet icon sm" aria-label=label popovertarget=anchor() style=format!("anchor-name:--{}", anchor()) data-testid="row-menu">
@@ -133,11 +133,11 @@ pub(super) fn page_dialogs(agent: Memo<AgentRow>, drain: Memo<Option<WhatIf>>) -
 }
 
 fn agent_field(agent: &AgentRow) -> AnyView {
-    let port = agent.address.strip_prefix(&agent.host).filter(|rest| rest.starts_with(':'));
+    let port = agent.address.strip_prefix(agent.name()).filter(|rest| rest.starts_with(':'));
     let address = port.map_or_else(|| format!(" {}", agent.address), str::to_owned);
     view! {
         <input type="hidden" name="agent" value=agent.id.clone()/>
-        <p><b>{agent.host.clone()}</b><span class="muted">{address}</span></p>
+        <p><b>{agent.name().to_owned()}</b><span class="muted">{address}</span></p>
     }
     .into_any()
 }

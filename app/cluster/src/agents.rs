@@ -150,7 +150,7 @@ fn AgentCells(row: Memo<AgentRow>) -> impl IntoView {
             <span class="kid" title=id><a href=href>{move || id.with(|id| format::short_id(id))}</a><CopyButton text=id/></span>
         </td>
         <td data-l=words.host data-testid="cell-host">
-            <a class="name" href=href>{move || row.with(|row| row.host.clone())}</a>
+            <a class="name" href=href>{move || row.with(|row| row.name().to_owned())}</a>
             <span class="sub">{labels}</span>
         </td>
         <td data-l=words.state data-testid="cell-state">

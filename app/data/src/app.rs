@@ -134,6 +134,9 @@ pub struct InstanceRow {
     pub number: Option<u32>,
     /// Host name of the agent.
     pub host: String,
+    /// What its machine calls itself, if that has joined.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub machine: Option<String>,
     /// Id of the agent.
     pub agent: String,
     /// Host ports in the order in which the ports are declared.

@@ -265,6 +265,9 @@ pub struct AgentRow {
     pub id: String,
     /// Host name, from `--hostname`.
     pub host: String,
+    /// What its machine calls itself, if that has joined.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub machine: Option<String>,
     /// `address:port` of the agent's own HTTP API.
     pub address: String,
     pub state: AgentState,
@@ -290,6 +293,13 @@ pub struct AgentRow {
     /// What its containers use together. Only in the list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub used: Option<super::usage::Used>,
+}
+
+impl AgentRow {
+    /// What pages call it.
+    pub fn name(&self) -> &str {
+        self.machine.as_ref().unwrap_or(&self.host)
+    }
 }
 
 /// `GET /ui/api/v1/agents/{id}`: the page of an agent.

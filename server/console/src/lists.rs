@@ -155,7 +155,7 @@ impl Listed for AgentRow {
     fn compare(&self, other: &Self, column: &str) -> Ordering {
         match column {
             "id" => natural(&self.id, &other.id),
-            "host" => self.host.cmp(&other.host),
+            "host" => self.name().cmp(other.name()),
             "state" => self.state.name().cmp(other.state.name()),
             "tasks" => self.tasks.cmp(&other.tasks),
             "registered" => self.registered_ms.cmp(&other.registered_ms),

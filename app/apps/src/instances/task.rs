@@ -186,7 +186,7 @@ fn terminal_tab(app: Memo<String>, task: Memo<TaskDetail>, charts: LiveCharts) -
         let row = row.get();
         view! {
             {fact(words.health, "health", row.healthy.map(|it| view! { <Health healthy=Some(it)/> }.into_any()))}
-            {fact(words.host, "host", text(&row.host))}
+            {fact(words.host, "host", text(row.machine.as_ref().unwrap_or(&row.host)))}
             {fact(words.endpoints, "endpoints", (!row.ports.is_empty()).then(|| endpoints(&row.host, &row.ports).into_any()))}
             {fact(words.started_at, "started", Some(view! { <TimeAgo at=row.started_ms/> }.into_any()))}
         }
@@ -223,7 +223,7 @@ fn Details(app: Memo<String>, task: TaskDetail, attention: Memo<Attention>) -> i
                 {fact(words.task, "task-id", Some(view! { <span class="mono">{row.task.clone()}</span> }.into_any()))}
                 {fact(words.state, "state", text(&kit::i18n::task_state(kit::boot::Boot::here().lang, &row.state)))}
                 {fact(words.health, "health", health)}
-                {fact(words.host, "host", text(&row.host))}
+                {fact(words.host, "host", text(row.machine.as_ref().unwrap_or(&row.host)))}
                 {task.region.map(|it| fact(words.region, "region", text(&it)))}
                 {task.zone.map(|it| fact(words.zone, "zone", text(&it)))}
                 {fact(words.endpoints, "endpoints", ports)}

@@ -99,16 +99,30 @@ fn count(attention: &Attention) -> String {
 /// The rows alone. A row keeps its elements while its concern changes, so its focus and its open details survive.
 #[component]
 pub fn Concerns(concerns: Memo<Vec<Concern>>) -> impl IntoView {
-    let keys = move || concerns.with(|all| all.iter().map(key).collect::<Vec<_>>());
+    let keys = Memo::new(move |_| concerns.with(|all| distinct_keys(all)));
     let children = move |wanted: String| {
         let shown = wanted.clone();
         let concern = Memo::new(move |_| {
-            concerns.with(|all| all.iter().find(|it| key(it) == wanted).cloned())
+            let at = keys.with(|all| all.iter().position(|key| *key == wanted))?;
+            concerns.with(|all| all.get(at).cloned())
         });
         let now = Now::here();
         view! { <li class="issue" data-testid="concern" data-concern=shown>{move || concern.get().map(|it| row(&it, now.get()))}</li> }
     };
-    view! { <ol class="issues"><For each=keys key=Clone::clone children=children/></ol> }
+    view! { <ol class="issues"><For each=move || keys.get() key=Clone::clone children=children/></ol> }
+}
+
+/// Rows with the same key would all show the first of their concerns.
+fn distinct_keys(concerns: &[Concern]) -> Vec<String> {
+    let mut keys = Vec::new();
+    for concern in concerns {
+        let mut own = key(concern);
+        while keys.contains(&own) {
+            own.push('+');
+        }
+        keys.push(own);
+    }
+    keys
 }
 
 /// Tells the concerns of a list apart. The causes of an app's failures follow each other, so they share a row.
@@ -196,7 +210,13 @@ fn row(concern: &Concern, now_ms: u64) -> AnyView {
         concern.fixes.iter().partition(|fix| matches!(fix, Fix::Run { .. }));
     let command = commands.first().filter(|_| viewer::may_operate());
     let command = command.map(|fix| view! { <Command text=say::label(lang, fix)/> });
-    let button = buttons.iter().find_map(|fix| fix_button(&concern.subject, fix, "btn sm"));
+    let button = match Link::of_subject(&boot, &concern.subject) {
+        Some(link) if may_be_restarting(concern, now_ms) => Some(
+            view! { <a class="btn sm" href=link.href rel=link.rel data-testid="fix">{words.see_agent}</a> }
+                .into_any(),
+        ),
+        _ => buttons.iter().find_map(|fix| fix_button(&concern.subject, fix, "btn sm")),
+    };
     view! {
         <span class=format!("sign {}", severity_class(concern.severity))><Icon name=icon(concern)/></span>
         <div class="what">
@@ -211,6 +231,13 @@ fn row(concern: &Concern, now_ms: u64) -> AnyView {
         <div class="do">{button}</div>
     }
     .into_any()
+}
+
+/// Marking an agent gone cannot be undone, so the row does not offer it while the machine may only be restarting.
+fn may_be_restarting(concern: &Concern, now_ms: u64) -> bool {
+    const RESTART_MS: u64 = 15 * 60_000;
+    matches!(concern.cause, Cause::AgentLost { .. })
+        && concern.since_ms.is_none_or(|since| now_ms < since + RESTART_MS)
 }
 
 /// Links to where a concern can be looked into.
@@ -287,6 +314,20 @@ mod tests {
     use wire::attention::Leader;
 
     use super::*;
+
+    fn of_agent(cause: Cause) -> Concern {
+        let subject = Subject::Agent { id: "S1".to_owned(), host: String::new(), name: None };
+        Concern { since_ms: Some(0), ..Concern::new(Severity::Warning, subject, cause) }
+    }
+
+    #[test]
+    fn a_lost_agent_has_one_row_beside_its_notices_and_is_not_given_up_at_once() {
+        let lost = of_agent(Cause::AgentLost { tasks: 1, apps: Vec::new() });
+        let notice = of_agent(Cause::NetworkFailing { reason: String::new() });
+        assert_eq!(distinct_keys(&[lost.clone(), notice.clone()]), ["S1", "S1+"]);
+        assert!(may_be_restarting(&lost, 20_000));
+        assert!(!may_be_restarting(&lost, 3_600_000) && !may_be_restarting(&notice, 20_000));
+    }
 
     #[test]
     fn a_start_page_shows_three_rows_and_not_all_of_one_kind() {

@@ -14,6 +14,7 @@ crate::words! {
         muted: "Muted: ", "已静音：";
         mute: "Mute…", "静音…";
         details: "Details", "详情";
+        see_agent: "See the agent", "查看节点";
         last_lines: "Last lines of output", "最后几行输出";
         instance: "Instance", "实例";
         all_reasons: "All reasons", "全部原因";

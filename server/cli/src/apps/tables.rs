@@ -141,6 +141,8 @@ pub(super) fn app(detail: &AppDetail, now_ms: u64) -> String {
     let warnings = detail.addresses.iter().flat_map(|it| &it.warnings);
     text.extend(warnings.map(|it| fact("Warning", YELLOW, it)));
     let instance = |it: &InstanceRow| {
+        let address =
+            it.ports.first().map_or_else(|| it.host.clone(), |port| authority(&it.host, port));
         [
             plain(task_tag(&it.task)),
             plain(short_state(&it.state).to_lowercase()),
@@ -149,9 +151,10 @@ pub(super) fn app(detail: &AppDetail, now_ms: u64) -> String {
                 Some(false) => (RED, "unhealthy".to_owned()),
                 None => plain(""),
             },
-            plain(
-                it.ports.first().map_or_else(|| it.host.clone(), |port| authority(&it.host, port)),
-            ),
+            plain(match &it.machine {
+                Some(name) => format!("{address} ({name})"),
+                None => address,
+            }),
             plain(&it.version),
             plain(it.started_ms.map(|at| ago(En, now_ms, at)).unwrap_or_default()),
         ]

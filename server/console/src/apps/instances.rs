@@ -108,6 +108,7 @@ fn instance_row(snapshot: &Snapshot, instance: &Instance) -> Option<InstanceRow>
         follows: false,
         number: instance.number(),
         host: run.host.to_string(),
+        machine: snapshot.roster.machine_name(run.agent.as_str()),
         agent: run.agent.to_string(),
         ports: if instance.condition.is_active() { run.host_ports().collect() } else { Vec::new() },
         state: run.state().name().to_owned(),

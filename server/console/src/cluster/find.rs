@@ -55,16 +55,15 @@ impl ClusterConsole {
 }
 
 fn agents(snapshot: &Snapshot, query: &FindQuery) -> (Vec<AgentMatch>, usize) {
-    let present = snapshot.agents.iter().map(|(id, it)| (id, it.hostname()));
-    let lost = snapshot
-        .unreachable_agents
-        .iter()
-        .map(|(id, it)| (id, it.record.description.info.hostname.as_str()));
+    let present = snapshot.agents.iter().map(|(id, it)| (id, it.info()));
+    let lost = snapshot.unreachable_agents.iter().map(|(id, it)| (id, &it.record.description.info));
+    let all = present.chain(lost).map(|(id, info)| match model::v1::machine_name(info) {
+        Some(name) => (id, format!("{name} ({})", info.hostname)),
+        None => (id, info.hostname.clone()),
+    });
     let (agents, more) =
-        best(query, present.chain(lost), |pattern, (id, host)| pattern.of_agent(id.as_str(), host));
-    let agents = agents
-        .into_iter()
-        .map(|(id, host)| AgentMatch { id: id.to_string(), host: host.to_owned() });
+        best(query, all, |pattern, (id, host)| pattern.of_agent(id.as_str(), host));
+    let agents = agents.into_iter().map(|(id, host)| AgentMatch { id: id.to_string(), host });
     (agents.collect(), more)
 }
 

@@ -191,6 +191,7 @@ pub(super) fn agent_row(snapshot: &Snapshot, agent: &Agent) -> AgentRow {
     AgentRow {
         id: agent.id.to_string(),
         host: agent.hostname().to_owned(),
+        machine: model::v1::machine_name(agent.info()),
         address: host::address::authority(agent.ip(), agent.port()),
         state: switches::state(snapshot, agent),
         switches: switches::of_agent(snapshot, &agent.id, &agent.description),
@@ -221,6 +222,7 @@ pub(super) fn absent_row(snapshot: &Snapshot, record: &AgentRecord, state: Agent
     AgentRow {
         id: record.id.to_string(),
         host: host.clone(),
+        machine: model::v1::machine_name(&description.info),
         address: host::address::authority(ip, description.address.port),
         state,
         switches: switches::of_agent(snapshot, &record.id, description),

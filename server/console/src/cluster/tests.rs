@@ -158,6 +158,26 @@ async fn the_home_page_summarizes_the_cluster() {
 }
 
 #[tokio::test]
+async fn a_machine_that_has_joined_is_shown_found_and_reported_by_its_name() {
+    let (mut master, mut agent) = (master(), description("10.0.0.3", 5053));
+    let attributes = model::Attributes::parse("ekiden.machine:kitchen").unwrap();
+    agent.info.attributes = model::v1::attributes_to_v1(&attributes);
+    let register = link::Register { agent, nonce: Bytes::from("third"), ..Default::default() };
+    frame(&mut master, 9, agent_frame::Body::Register(register));
+    let (console, _publish) = console(Some(&master));
+    let row = console.agent("m-S2".to_owned()).await.unwrap().agent;
+    assert_eq!((row.name(), row.host.as_str()), ("kitchen", "10.0.0.3"));
+    let found = console.find(FindQuery::new("kitchen"));
+    assert_eq!(found.await.unwrap().agents[0].host, "kitchen (10.0.0.3)");
+
+    let report = link::UseReport { noisy_task: Some("t".to_owned()), ..Default::default() };
+    let reports = [(LinkId(9), Arc::new(report))].into();
+    let concerns = observe_core::attention::agents::concerns(&master.snapshot(), &reports);
+    let subject = wording::attention::subject(wording::Lang::En, &concerns[0].subject);
+    assert_eq!(subject, "Agent kitchen (10.0.0.3)");
+}
+
+#[tokio::test]
 async fn an_agents_page_has_its_own_tasks_only() {
     let (console, _publish) = console(Some(&master()));
     let first = console.agent("m-S0".to_owned()).await.unwrap();

@@ -23,6 +23,13 @@ pub struct Roster {
     pub absent: OrdMap<AgentId, Presence>,
 }
 
+impl Roster {
+    /// What the machine of an agent calls itself, if that has joined.
+    pub fn machine_name(&self, agent: &str) -> Option<String> {
+        self.agents.get(agent)?.attributes.get(Attributes::MACHINE).map(ToString::to_string)
+    }
+}
+
 /// An agent on the roster.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Agent {

@@ -69,3 +69,38 @@ async fn a_task_has_a_page_while_it_runs_and_after_it_has_failed() {
     let unknown = get(core.router(), "/ui/apps/prod/web/-/tasks/nobody", &[]).await;
     assert_has(&unknown, &["There is no record of this task", "href=\"/ui/apps/prod/web\""]);
 }
+
+#[tokio::test]
+async fn a_project_whose_service_is_on_a_lost_machine_is_down() {
+    let core = Core::new();
+    let waits = serde_json::json!({"unreachableStrategy": "disabled"});
+    attention::create(&core, "/shop/db", 1, waits);
+    let task = core.run_on("S0").remove(0);
+    core.create(&command("/shop/web"), 1);
+    core.run_on("S1");
+    core.apply(Command::StatusUpdate(update("S0", &task, TaskState::Unreachable)));
+    let list: AppList = json(&get(core.router(), "/ui/api/v1/apps?group=/", &[]).await.body);
+    assert_eq!(list.groups[0].alarm, Some((console_data::AppStatus::Unscheduled, 1)));
+    let page = get(core.router(), "/ui/apps/shop/db", &[]).await;
+    assert_has(&page, &["is-danger", "Down"]);
+}
+
+#[tokio::test]
+async fn an_instance_names_its_machine() {
+    let core = Core::new();
+    core.create(&command("/web"), 1);
+    core.run_on("S0");
+    let agent = marathon_core::roster::Agent {
+        host: "host-S0".into(),
+        address: None,
+        presence: Default::default(),
+        attributes: Arc::new(model::Attributes::parse("ekiden.machine:kitchen").unwrap()),
+        is_deactivated: false,
+        is_emptying: false,
+        unavailability: None,
+    };
+    let agents = vec![("S0".into(), Some(agent))];
+    core.apply(Command::AgentsListed { agents, is_complete: true });
+    let page = get(core.router(), "/ui/apps/web/-/instances", &[]).await;
+    assert_has(&page, &["data-testid=\"cell-host\">kitchen"]);
+}

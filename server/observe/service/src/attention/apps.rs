@@ -120,7 +120,7 @@ impl Observer {
             all.extend(edge.domain_concerns(&whole, snapshot.wall(now), is_wanted));
         }
         all.sort_by_key(|concern| concern.severity);
-        all.extend(network::concerns(&snapshot.network));
+        all.extend(network::concerns(snapshot));
         if *about == About::Cluster {
             all.extend(self.edge.iter().flat_map(|it| it.concerns(snapshot, snapshot.wall(now))));
             all.extend(self.masters.as_ref().and_then(|it| it.own_disk(Leader::Marathon)));

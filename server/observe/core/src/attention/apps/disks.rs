@@ -78,8 +78,8 @@ impl Diagnosis<'_> {
             names.extend(
                 owners.len().checked_sub(MAX_NAMED + 1).map(|it| format!("{} more", it + 1)),
             );
-            let subject =
-                Subject::Agent { id: agent.to_string(), host: host.to_string(), name: None };
+            let name = self.snapshot.roster.machine_name(agent.as_str());
+            let subject = Subject::Agent { id: agent.to_string(), host: host.to_string(), name };
             let cause = Cause::CopyFailed { of: Activity::Snapshot, host: host.to_string() };
             Concern {
                 fixes: vec![Fix::SeeVolumes { host: host.to_string() }],
