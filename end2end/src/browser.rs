@@ -455,6 +455,13 @@ impl Browser {
         ))
     }
 
+    /// Puts the browser into a time zone, such as `Asia/Shanghai`.
+    pub async fn set_time_zone(&self, zone: &str) -> Result<()> {
+        let wish = json!({"timezoneId": zone});
+        self.driver.cdp().send_raw("Emulation.setTimezoneOverride", wish).await?;
+        Ok(())
+    }
+
     /// What the page's scripts and elements hold after a garbage collection.
     pub async fn heap_bytes(&self) -> Result<f64> {
         self.driver.cdp().send_raw("HeapProfiler.collectGarbage", json!({})).await?;

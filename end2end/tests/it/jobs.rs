@@ -100,6 +100,7 @@ async fn find_the_failure(cluster: &Cluster, browser: &Browser) -> Result<()> {
 }
 
 async fn create_and_run(browser: &Browser) -> Result<()> {
+    browser.set_time_zone("Asia/Shanghai").await?;
     browser.click(&hook("nav-jobs")).await?;
     browser.click(&hook("btn-new-job")).await?;
     let (cron, timezone) = (hook("field-schedules.0.cron"), hook("field-schedules.0.timezone"));
@@ -112,6 +113,8 @@ async fn create_and_run(browser: &Browser) -> Result<()> {
     browser.attribute(&cron, "aria-invalid", "true", TIMEOUT).await?;
     axe::check(browser).await?;
     browser.type_into(&cron, "* 9 * * *").await?;
+    browser.click(&hook("use-zone")).await?;
+    browser.text(&hook("job-outlook"), |text| text.contains("(Asia/Shanghai)")).await?;
     browser.type_into(&timezone, "Etc/GMT+8").await?;
     let has_both = |text: &str| text.contains("60 times") && text.contains("means UTC-8");
     browser.text(&hook("job-outlook"), has_both).await?;

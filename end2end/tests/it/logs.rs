@@ -132,7 +132,11 @@ async fn outlast_an_agent(browser: &Browser, cluster: &Cluster, followed: &Path)
             );
             Ok(())
         })
-        .await
+        .await?;
+        let partial = cluster.manage(&["logs", "/shop/web", "--tail=1"]).await;
+        let error = partial.err().context("`logs` succeeds although an agent has not answered")?;
+        ensure!(error.to_string().contains("lines of /shop/web are missing"), "{error}");
+        Ok(())
     };
     let read = async {
         named.await?;

@@ -61,7 +61,7 @@ async fn see(browser: &Browser) -> Result<()> {
     shows(browser, &hook("contents"), "2 applications, 1 job, 1 volume").await?;
     shows(browser, &hook("project-status"), "2 of 2 running").await?;
     shows(browser, &row("/shop/db"), "No snapshot").await?;
-    shows(browser, &row("/shop/report"), "02:30").await?;
+    shows(browser, &row("/shop/report"), "02:30 (UTC)").await?;
     shows(browser, &hook("last-lines"), "db is ready").await?;
 
     browser.click(&hook("tab-logs")).await?;

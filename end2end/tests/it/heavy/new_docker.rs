@@ -80,6 +80,13 @@ async fn an_image_that_was_built_by_hand_reaches_every_agent_from_either_store()
                 "with containerd: {has_containerd}: {read}"
             );
         }
+        // A pulled image has its digest in its name, and a loaded one has it as its tag.
+        let used =
+            shop.agents[1].1.engine.docker(&["ps", "--no-trunc", "--format={{.Image}}"]).await?;
+        ensure!(
+            used.contains("@sha256:") != has_containerd,
+            "with containerd: {has_containerd}: {used}"
+        );
     }
     Ok(())
 }

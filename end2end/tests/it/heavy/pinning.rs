@@ -46,6 +46,28 @@ async fn a_tag_keeps_its_meaning_until_it_is_pulled_again() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_tag_is_pinned_outside_of_compose_too() -> Result<()> {
+    let (cluster, mut registry) = tokio::try_join!(Cluster::start(1), Registry::start())?;
+    let (shell, tag) = (Shell::new(&cluster)?, registry.push("plain:1").await?);
+    let app = format!(
+        "{{id: plain, cpus: 0.1, cmd: exec sleep 1000, taskKillGracePeriodSeconds: 0, container: {{docker: {{image: \"{tag}\"}}}}}}"
+    );
+    succeeds(&shell, &format!("echo '{app}' > app.yaml; ekiden deploy app.yaml")).await?;
+    let first = pinned(&cluster, "plain").await?;
+    registry.push("plain:1").await?;
+    succeeds(&shell, "ekiden deploy app.yaml").await?;
+    ensure!(
+        pinned(&cluster, "plain").await? == first,
+        "a deploy without `--pull` has moved the tag"
+    );
+    succeeds(&shell, "ekiden deploy app.yaml --pull").await?;
+    let second = pinned(&cluster, "plain").await?;
+    ensure!(second != first, "`--pull` has kept {first}");
+    drop(cluster);
+    docker(&["rmi", "--force", &first, &second]).await.map(drop)
+}
+
+#[tokio::test]
 async fn a_pushed_build_goes_to_the_users_registry_and_not_into_the_store() -> Result<()> {
     let (cluster, registry) = tokio::try_join!(Cluster::start(1), Registry::start())?;
     let (shell, tag) = (Shell::new(&cluster)?, registry.image("own:1"));

@@ -18,6 +18,7 @@ jobs:
       container: {docker: {image: docker.io/busybox}, volumes: [{hostPath: $PWD/data, containerPath: /data, mode: RO}]}
   - {id: lost, task: {<<: *boxed, cmd: head -c 3000000 /dev/zero}}
   - {id: fails, overlap: allow, task: {cpus: 0.1, cmd: seq 50000; exit 7}}
+  - {id: twice, retries: 1, task: {cpus: 0.1, cmd: mkdir $PWD/tried && echo first && exit 1; echo second}}
   - {id: long, task: {cpus: 0.1, cmd: exec sleep 600}}
   - {id: huge, task: {cpus: 9999, cmd: date}}
   - {id: bar, task: {cpus: 0.1, cmd: printf working >&2; sleep 0.2; echo line; exec sleep 600}}";
@@ -29,6 +30,14 @@ const CASES: &[(&str, u8)] = &[
     ("ekiden exec t/web -- cat $PWD/data | cmp - data", 0),
     ("ekiden job run t/lost > /dev/null; ekiden job logs t/lost > /dev/null", 1),
     ("ekiden job run t/fails > /dev/null", 1),
+    (
+        "ekiden job run t/twice > last && ekiden job logs t/twice | cmp - last && echo second | cmp - last",
+        0,
+    ),
+    (
+        "mkdir broken; cd broken; echo 'services: [' > compose.yaml; ekiden app status /t/web && ekiden app status t",
+        2,
+    ),
     ("ekiden job run t/fails | head -n 1", 141),
     ("ekiden job run --timeout 1s t/huge", 1),
     ("ekiden exec t/web -- sh -c 'exit 7'", 7),
