@@ -7,13 +7,17 @@
 #![deny(missing_docs)]
 #![warn(clippy::wildcard_enum_match_arm)]
 
+mod channels;
 mod core;
 mod deadlines;
+mod part;
 mod pipeline;
 mod seeded;
 mod timers;
 
 pub use self::core::{Core, Now, Output};
+pub use channels::Channels;
 pub use deadlines::Deadlines;
+pub use part::{Context, Effect, EffectOf, Hosted, Part};
 pub use pipeline::{BATCH_COMMANDS, Pipeline, Released};
 pub use seeded::Seeded;

@@ -17,24 +17,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use model::content::Digest;
-use model::{AgentId, Instant, RecordWrite, Timestamp};
-use runtime::{Deadlines, Now};
+use model::{AgentId, Instant};
+use runtime::Part;
 
 pub use self::agents::Member;
+use crate::Event;
 use crate::records::Path;
-use crate::{Effect, Item, Records, Snapshot};
+use crate::{Context, Item, Records, Snapshot};
 
 /// What the host knows and the store does not.
 pub trait Needs {
     /// The roots of every stored version of every app, and of every job. It is asked anew for each decision to delete.
     fn roots(&self) -> BTreeSet<Digest>;
     /// Whether the records may be behind the disks, as after a restore of the masters.
-    fn is_hearing(&self) -> bool;
+    fn is_resyncing(&self) -> bool;
 }
 
 /// What to check when a timer fires. A stale timer has no effect.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Timer {
+pub enum Timer {
     /// The agents that have not answered by now are no longer waited for.
     RollCall,
     /// A request or its answer may have been lost.
@@ -53,12 +54,7 @@ enum Timer {
 #[derive(Debug)]
 pub struct Content {
     keep_volumes_for: Duration,
-    now: Instant,
-    wall: Timestamp,
-    timers: Deadlines<Timer>,
-    effects: Vec<Effect>,
     state: Snapshot,
-    is_connected: bool,
     /// Whether the master has listed all agents since we last subscribed.
     is_complete: bool,
     is_rehearsal: bool,
@@ -79,17 +75,18 @@ pub struct Content {
     era: u64,
 }
 
+impl Part for Content {
+    type Timer = Timer;
+    type Message = model::content::messages::Request;
+    type Event = Event;
+}
+
 impl Content {
     /// An empty store. `seed` keeps the ids of its jobs apart from those of other leaders.
     pub fn new(keep_volumes_for: Duration, seed: u64, era: u64) -> Self {
         Self {
             keep_volumes_for,
-            now: Instant::ZERO,
-            wall: Timestamp::default(),
-            timers: Deadlines::default(),
-            effects: Vec::new(),
             state: Snapshot::default(),
-            is_connected: false,
             is_complete: false,
             is_rehearsal: false,
             peers: BTreeMap::new(),
@@ -104,19 +101,14 @@ impl Content {
         }
     }
 
-    /// Sets the time for the commands that follow.
-    pub fn advance(&mut self, now: Now) {
-        (self.now, self.wall) = (now.instant, now.wall);
-    }
-
     /// Goes on from the records of the last leader.
-    pub fn restore(&mut self, records: Records) {
+    pub fn restore(&mut self, cx: &mut Context, records: Records) {
         let Records { items, leftovers, unwritten } = records;
         if !(items.is_empty() && leftovers.is_empty() && unwritten.is_empty()) {
-            self.wake();
+            self.wake(cx);
         }
         self.offsite.leftovers = leftovers;
-        self.restore_unwritten(unwritten);
+        self.restore_unwritten(cx, unwritten);
         for (root, mut item) in items {
             // A failover has come between the two writes that move a tag.
             for name in Vec::from_iter(item.tags().cloned()) {
@@ -125,9 +117,9 @@ impl Content {
                     |it: &Item| it.tags().any(|it| it.text == name.text && it.at > name.at);
                 if self.state.items.get(&other).is_some_and(|it| is_newer(it)) {
                     item.lose_tag(&name.text);
-                    self.persist(Path::Item(root).put(&item));
+                    cx.persist(Path::Item(root).put(&item));
                 } else {
-                    self.update(other, |it| it.lose_tag(&name.text));
+                    self.update(cx, other, |it| it.lose_tag(&name.text));
                 }
             }
             self.state.set(root, Some(item));
@@ -135,10 +127,10 @@ impl Content {
     }
 
     /// Has the agents report from now on.
-    pub fn wake(&mut self) {
+    pub fn wake(&mut self, cx: &mut Context) {
         if !std::mem::replace(&mut self.state.is_awake, true) {
-            self.review_later();
-            self.call_roll();
+            self.review_later(cx);
+            self.call_roll(cx);
         }
     }
 
@@ -148,37 +140,31 @@ impl Content {
     }
 
     /// Does what is due.
-    pub fn tick(&mut self, needs: &dyn Needs) {
-        while let Some(timer) = self.timers.take_due(self.now) {
+    pub fn tick(&mut self, cx: &mut Context, needs: &dyn Needs) {
+        while let Some(timer) = cx.take_due_timer() {
             match timer {
-                Timer::RollCall => self.end_roll_call(),
+                Timer::RollCall => self.end_roll_call(cx),
                 Timer::Repeat(agent) => self.jobs.repeat(agent),
-                Timer::Survey(agent) => self.survey_holder(&agent),
+                Timer::Survey(agent) => self.survey_holder(cx, &agent),
                 Timer::Retry(root) => drop(self.due.insert(root)),
                 Timer::Offsite => {}
-                Timer::Review => self.review(needs),
+                Timer::Review => self.review(cx, needs),
             }
         }
     }
 
-    /// When [`Self::tick`] has something to do.
-    pub fn next_timer(&self) -> Option<Instant> {
-        self.timers.next()
-    }
-
-    /// Makes the decisions that follow from the commands since the last call, and returns the effects of it all.
-    pub fn settle(&mut self) -> Vec<Effect> {
+    /// Makes the decisions that follow from the commands since the last call.
+    pub fn settle(&mut self, cx: &mut Context) {
         if self.is_complete && self.state.is_awake {
             if self.unheard.is_empty() {
-                self.end_roll_call();
+                self.end_roll_call(cx);
             }
             while let Some(root) = self.due.pop_first() {
-                self.tend(root);
+                self.tend(cx, root);
             }
-            self.tend_offsite();
+            self.tend_offsite(cx);
         }
-        self.send_requests();
-        std::mem::take(&mut self.effects)
+        self.send_requests(cx);
     }
 
     /// The state for readers.
@@ -186,23 +172,19 @@ impl Content {
         &self.state
     }
 
-    fn persist(&mut self, write: RecordWrite) {
-        self.effects.push(Effect::Persist(write));
-    }
-
-    fn store(&mut self, root: Digest, item: Item) {
-        self.persist(Path::Item(root).put(&item));
+    fn store(&mut self, cx: &mut Context, root: Digest, item: Item) {
+        cx.persist(Path::Item(root).put(&item));
         self.state.set(root, Some(item));
         self.due.insert(root);
     }
 
     /// Changes an item if there is one, and stores it if it differs then.
-    fn update(&mut self, root: Digest, change: impl FnOnce(&mut Item)) {
+    fn update(&mut self, cx: &mut Context, root: Digest, change: impl FnOnce(&mut Item)) {
         let Some(old) = self.state.items.get(&root) else { return };
         let mut new = Item::clone(old);
         change(&mut new);
         if new != **old {
-            self.store(root, new);
+            self.store(cx, root, new);
         }
     }
 }

@@ -7,15 +7,18 @@
 #![warn(clippy::wildcard_enum_match_arm)]
 
 mod content;
-mod effect;
+mod event;
 mod item;
 mod records;
 mod request;
 mod snapshot;
 
 pub use content::{Content, Member, Needs};
-pub use effect::Effect;
+pub use event::Event;
 pub use item::{Item, Kind, Name};
 pub use records::{PREFIX, Records, without_machines};
 pub use request::{Change, Refusal};
 pub use snapshot::{Agent, Snapshot};
+
+/// What the scheduler lends [`Content`] for a command.
+pub type Context = runtime::Context<Content>;

@@ -1,4 +1,4 @@
-//! The state machine. For each command its host calls [`Jobs::advance`], then whatever the command asks for, and then
+//! The state machine. For each command its host calls [`Jobs::tick`], then whatever the command asks for, and then
 //! [`Jobs::settle`].
 //!
 //! **Invariants:**
@@ -19,26 +19,25 @@ use std::sync::Arc;
 
 use matching::entropy::Entropy;
 use matching::pass::Turns;
-use model::{Instant, Role, Timestamp};
-use runtime::{Deadlines, Now};
+use model::{Role, Timestamp};
+use runtime::{Deadlines, Part};
 
 pub use self::offers::Surroundings;
 pub use self::statuses::Update;
 use self::waits::Wait;
 use crate::job::Ledger;
 use crate::records::Record;
-use crate::{Call, Effect, Job, JobId, Snapshot};
+use crate::{Call, Context, Event, Job, JobId, Snapshot};
 
 /// The state machine of all jobs.
 #[derive(Debug)]
 pub struct Jobs {
     state: Snapshot,
-    now: Now,
+    /// What the wall clock showed at the last tick, to notice that it has been set back.
+    last_wall: Timestamp,
     entropy: Entropy,
-    effects: Vec<Effect>,
     /// The jobs that have changed since they were last settled.
     touched: BTreeSet<JobId>,
-    timers: Deadlines<Timer>,
     /// When each job is next due.
     calendar: Deadlines<JobId, Timestamp>,
     /// For each job, those that run after it.
@@ -51,7 +50,7 @@ pub struct Jobs {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Timer {
+pub enum Timer {
     Run(JobId, u64, Wait),
     /// Only wakes the core, so that it reads the wall clock.
     Calendar,
@@ -60,28 +59,36 @@ enum Timer {
     Kills,
 }
 
+impl Part for Jobs {
+    type Timer = Timer;
+    type Message = std::convert::Infallible;
+    type Event = Event;
+}
+
 impl Jobs {
-    /// Goes on from the stored `state`.
-    pub fn new(state: Snapshot, seed: u128, now: Now) -> Self {
-        let mut core = Self {
-            state,
-            now,
+    /// A core without jobs.
+    pub fn new(seed: u128) -> Self {
+        Self {
+            state: Snapshot::default(),
+            last_wall: Timestamp::default(),
             entropy: Entropy::new(seed),
-            effects: Vec::new(),
             touched: BTreeSet::new(),
-            timers: Deadlines::default(),
             calendar: Deadlines::default(),
             children: BTreeMap::new(),
             awaited: BTreeSet::new(),
             turns: BTreeMap::new(),
             subscription: subscription::Subscription::default(),
-        };
-        for (id, job) in core.state.jobs.clone() {
-            core.link(&job.definition);
-            core.plan(&id);
-            job.runs.values().for_each(|run| core.watch(&id, run));
         }
-        core
+    }
+
+    /// Goes on from the records of the last leader.
+    pub fn restore(&mut self, cx: &mut Context, stored: Snapshot) {
+        (self.state, self.last_wall) = (stored, cx.wall);
+        for (id, job) in self.state.jobs.clone() {
+            self.link(&job.definition);
+            self.plan(cx, &id);
+            job.runs.values().for_each(|run| self.watch(cx, &id, run));
+        }
     }
 
     /// The state that readers see.
@@ -90,45 +97,39 @@ impl Jobs {
     }
 
     /// Lets no run start, or ends that. Schedules then make up for the time as they do after an outage.
-    pub fn set_held(&mut self, is_held: bool) {
+    pub fn set_held(&mut self, cx: &mut Context, is_held: bool) {
         self.state.is_held = is_held;
         for id in self.state.jobs.clone().keys() {
-            self.plan(id);
+            self.plan(cx, id);
             self.update_turn(id);
         }
         self.revive();
     }
 
-    /// Sets the time, and does what has become due.
-    pub fn advance(&mut self, now: Now) {
-        let before = std::mem::replace(&mut self.now, now);
-        while let Some(timer) = self.timers.take_due(now.instant) {
+    /// Does what has become due.
+    pub fn tick(&mut self, cx: &mut Context) {
+        let before = std::mem::replace(&mut self.last_wall, cx.wall);
+        while let Some(timer) = cx.take_due_timer() {
             match timer {
-                Timer::Run(job, number, wait) => self.end_wait(&job, number, wait),
+                Timer::Run(job, number, wait) => self.end_wait(cx, &job, number, wait),
                 Timer::Calendar => {}
-                Timer::Confirm => self.confirm_tasks(),
-                Timer::Reconcile => self.reconcile_again(),
-                Timer::Kills => self.send_kills(),
+                Timer::Confirm => self.confirm_tasks(cx),
+                Timer::Reconcile => self.reconcile_again(cx),
+                Timer::Kills => self.send_kills(cx),
             }
         }
-        self.make_due_runs(before.wall);
+        self.make_due_runs(cx, before);
     }
 
-    /// Does what follows from the changes since the last call, and returns all their effects.
-    pub fn settle(&mut self) -> Vec<Effect> {
+    /// Does what follows from the changes since the last call.
+    pub fn settle(&mut self, cx: &mut Context) {
         while let Some(job) = self.touched.first().cloned() {
-            self.tend(&job);
+            self.tend(cx, &job);
             self.touched.remove(&job);
-            self.effects.push(Effect::Changed(job));
+            cx.emit(Event::Changed(job));
         }
-        self.ask_for_offers();
-        self.watch_calendar();
-        std::mem::take(&mut self.effects)
-    }
-
-    /// When [`Self::advance`] has to be called at the latest.
-    pub fn next_timer(&self) -> Option<Instant> {
-        self.timers.next()
+        self.ask_for_offers(cx);
+        self.watch_calendar(cx);
     }
 
     fn job(&self, id: &JobId) -> Option<Arc<Job>> {
@@ -141,23 +142,28 @@ impl Jobs {
     }
 
     /// Changes a job's ledger, and stores it.
-    fn book<T>(&mut self, id: &JobId, change: impl FnOnce(&mut Ledger) -> T) -> Option<T> {
+    fn book<T>(
+        &mut self,
+        cx: &mut Context,
+        id: &JobId,
+        change: impl FnOnce(&mut Ledger) -> T,
+    ) -> Option<T> {
         let (result, ledger) =
             self.change(id, |job| (change(&mut job.ledger), job.ledger.clone()))?;
-        self.store(&Record::Ledger(id.clone(), ledger));
+        self.store(cx, &Record::Ledger(id.clone(), ledger));
         Some(result)
     }
 
-    fn store(&mut self, record: &Record) {
-        self.effects.push(Effect::Persist(record.put()));
+    fn store(&mut self, cx: &mut Context, record: &Record) {
+        cx.persist(record.put());
     }
 
-    fn erase(&mut self, record: &Record) {
-        self.effects.push(Effect::Persist(record.delete()));
+    fn erase(&mut self, cx: &mut Context, record: &Record) {
+        cx.persist(record.delete());
     }
 
-    fn call(&mut self, call: Call) {
-        self.effects.push(Effect::Call(call));
+    fn call(&mut self, cx: &mut Context, call: Call) {
+        cx.emit(Event::Call(call));
     }
 }
 

@@ -10,7 +10,7 @@
 mod batch;
 mod definition;
 pub mod dialect;
-mod effect;
+mod event;
 mod job;
 mod jobs;
 pub mod one_off;
@@ -23,9 +23,12 @@ mod task;
 
 pub use batch::Batch;
 pub use definition::{Defaults, Definition};
-pub use effect::{Call, Effect};
+pub use event::{Call, Event};
 pub use job::{Job, JobId, Snapshot};
 pub use jobs::{Jobs, Surroundings, Update};
 pub use request::{Expected, Refusal, Request};
 pub use run::{Attempt, End, Outcome, Phase, Run, Trigger};
 pub use schedule::Schedule;
+
+/// What the scheduler lends [`Jobs`] for a command.
+pub type Context = runtime::Context<Jobs>;

@@ -119,6 +119,11 @@ impl Moment {
 }
 
 impl Change {
+    /// Whether it destroys `app`.
+    pub(crate) fn removes(&self, app: &AppId) -> bool {
+        self.apps.get(app).is_some_and(|versions| versions.after.is_none())
+    }
+
     /// The reason and the cause, if it has failed.
     pub fn failure(&self) -> Option<(&str, Option<&Failure>)> {
         let Outcome::Failed(reason, cause) = &self.end.as_ref()?.outcome else { return None };

@@ -5,6 +5,7 @@
 #![warn(clippy::wildcard_enum_match_arm)]
 
 pub mod access;
+mod apps;
 pub mod change;
 pub mod command;
 mod content_rules;
@@ -36,7 +37,6 @@ pub mod secret;
 mod settings;
 pub mod snapshot;
 mod spread;
-mod timers;
 pub mod traffic;
 pub mod tree;
 mod wall_clock;

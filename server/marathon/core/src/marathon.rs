@@ -1,104 +1,54 @@
-//! The state machine itself: its state, and how it processes a command.
+//! The scheduler: it hosts the parts for apps, jobs, volumes, content and the network, and passes commands to them.
 //!
-//! A command changes the state and marks the apps that it touched. [`Marathon::settle`] then reconciles each of these
-//! apps against the app's deployment or definition, until there is nothing left to do. `effects` collects the I/O for
-//! the caller to perform; durable writes come before the effects that depend on them.
+//! The scheduler owns the clock, the subscription to the master, the list of agents, and the writes of the present command. A
+//! part changes only its own state, and reports what concerns others as events, which [`parts`] routes. After each command,
+//! [`review`] reconciles the apps that the command has touched, until nothing is left to do. The writes of all parts then go into
+//! the log together, before any other effect.
 
-mod absences;
-mod autoscaling;
-mod blame;
-mod changes;
 mod content;
-mod conversion;
-mod deployments;
-mod documents;
-mod domains;
-mod draining;
-mod endings;
-mod every_agent;
-mod instances;
-mod job_gates;
 mod jobs;
-mod kills;
-mod last_agents;
-mod machine_ports;
-mod machines;
-mod mounts;
 mod network;
-mod numbers;
 mod offers;
-mod overdue;
-mod overlapping;
-mod own_volumes;
-mod pending;
-mod port_waits;
-mod probing;
-mod projects;
-mod rebalancing;
-mod reconciling;
+mod outbox;
+mod parts;
 mod recovery;
-mod redo;
-mod retention;
-mod rollouts;
-mod sleeping;
-mod stages;
-mod start_order;
-mod statuses;
+mod review;
 mod subscription;
-mod vacating;
 mod volumes;
-mod writes;
 
-use std::collections::BTreeMap;
-
-use model::{AppId, Instant, RequestId, Timestamp};
-use runtime::{Core, Now, Output};
+use content_core::Content;
+use jobs_core::Jobs;
+use model::{Instant, RequestId, Timestamp};
+use network_core::Network;
+use runtime::{Core, Hosted, Now, Output};
 use volumes_core::Volumes;
-use wire::marathon::Event;
 
-use crate::command::Command;
-use crate::effect::{Call, Effect, Refusal, Reply};
-use crate::entropy::Entropy;
+use self::outbox::Outbox;
+pub use self::recovery::Start;
+use self::subscription::Subscription;
+use crate::apps::Apps;
+use crate::apps::handlers::AppsHandler;
+use crate::command::{ChangeApps, ChangeGroup, Command};
+use crate::edit::Edit;
+use crate::effect::{Effect, Refusal, Reply};
 use crate::settings::Settings;
 use crate::snapshot::Snapshot;
-use crate::timers::{Timer, Timers};
-use matching::backoff::Backoffs;
-use matching::launches::Launches;
-
-pub use recovery::Start;
+use crate::wall_clock::WallClock;
 
 /// Marathon's state machine.
 #[derive(Debug)]
 pub struct Marathon {
     settings: Settings,
-    entropy: Entropy,
-    /// The state visible to readers, which is most of the core's state.
-    state: Snapshot,
     now: Instant,
-    writes: writes::Writes,
-    effects: Vec<Effect>,
-    timers: Timers,
-    /// The time requested by the last `Effect::WakeAt`.
-    wakes_at: Option<Instant>,
-    tallies: BTreeMap<AppId, instances::Tally>,
-    launches: Launches,
-    rollouts: rollouts::Rollouts,
-    pending: pending::Pending,
-    backoffs: Backoffs,
-    kills: kills::PendingKills,
-    drains: draining::Drains,
-    moves: rebalancing::Moves,
-    vacating: vacating::Vacating,
-    following: every_agent::Following,
-    forsaken: absences::Forsaken,
-    volumes: Volumes,
-    network: network_core::Network,
-    machine_ports: machine_ports::MachinePorts,
-    last_agents: BTreeMap<AppId, matching::last_agents::LastAgents>,
-    content: content_core::Content,
-    jobs: jobs_core::Jobs,
-    probes: probing::Probes,
-    subscription: subscription::Subscription,
+    /// What readers see of all parts.
+    state: Snapshot,
+    subscription: Subscription,
+    outbox: Outbox,
+    apps: Hosted<Apps>,
+    jobs: Hosted<Jobs>,
+    volumes: Hosted<Volumes>,
+    content: Hosted<Content>,
+    network: Hosted<Network>,
 }
 
 /// How far the wall clock may drift from the monotonic clock before the core resynchronizes.
@@ -147,112 +97,21 @@ impl Marathon {
     /// Deterministic: equal state, seed, time and command give equal state and effects.
     pub fn apply(&mut self, now: Instant, command: Command) -> Vec<Effect> {
         self.now = self.now.max(now);
-        self.pending.begin_command(self.settings.max_instances_per_command);
-        self.volumes.begin_turn();
-        self.jobs.advance(self.clocks());
-        match command {
-            Command::Within { request, scope, command } => match scope.check(&self.state, &command)
-            {
-                Ok(()) => return self.apply(now, *command),
-                Err(refusal) => self.refuse(request, refusal),
-            },
-            Command::ChangeApps(change) => self.change_apps(change),
-            Command::KillTasks(kill) => self.kill_tasks(kill),
-            Command::ChangeVolume { request, volume, change } => {
-                self.confirm(request, |core| {
-                    Ok(core.with_volumes(|it| it.change(&volume, change))?)
-                });
-            }
-            Command::ChangeGroup(change) => self.change_group(change),
-            Command::CancelDeployment { request, deployment, force, caller } => {
-                let reply = self.cancel_deployment(&deployment, force, caller.as_ref());
-                self.reply(request, reply.unwrap_or_else(Reply::Refused));
-            }
-            Command::ControlDeployment { request, deployment, control } => {
-                self.confirm(request, |core| core.control_deployment(&deployment, control));
-            }
-            Command::SetStrategy { request, app, strategy } => {
-                self.confirm(request, |core| core.set_strategy(&app, strategy));
-            }
-            Command::ChangeDomain { request, change } => {
-                self.confirm(request, |core| core.change_domain(change));
-            }
-            Command::Autoscale { request, orders } => {
-                orders.into_iter().for_each(|it| self.autoscale(it));
-                self.reply(request, Reply::Done);
-            }
-            Command::SetAsleep { request, apps, is_asleep } => {
-                apps.iter().for_each(|it| self.set_asleep(it, is_asleep));
-                self.reply(request, Reply::Done);
-            }
-            Command::SetProtection { request, app, protection } => {
-                self.confirm(request, |core| {
-                    Ok(core.with_volumes(|it| it.protect(&app, protection))?)
-                });
-            }
-            Command::Isolate { request, isolation } => self.isolate(request, isolation),
-            Command::Encrypt { request, is_encrypted } => self.encrypt(request, is_encrypted),
-            Command::BindToMachine { request, id, agent, path } => {
-                self.confirm(request, |core| core.bind_to_machine(&id, &agent, path));
-            }
-            Command::ReleaseMachine { request, id, host } => {
-                self.confirm(request, |core| core.release_machine(&id, host.as_deref()));
-            }
-            Command::PutDocument(put) => self.confirm(put.request, |core| core.put_document(put)),
-            Command::Balancer { request, name, report } => {
-                self.confirm(request, |core| core.balancer_reported(&name, report));
-            }
-            Command::Job { request, change } => self.change_job(request, change),
-            Command::Content { request, change } => {
-                self.confirm(request, |core| core.change_content(change))
-            }
-            Command::ForJobs(command) => self.pass_to_jobs(*command),
-            Command::ResetDelay { request, app } => self.reset_delay(request, &app),
-            Command::Subscribed { framework, master } => self.subscribed(framework, &master),
-            Command::Disconnected => self.disconnected(),
-            Command::FrameworkRemoved => self.framework_removed(),
-            Command::Offers(offers) => self.offers(offers),
-            // Offers are accepted or declined immediately, so the core never holds an offer that could be rescinded.
-            Command::Rescinded(_) => {}
-            Command::InverseOffers(offers) => self.inverse_offers(offers),
-            Command::InverseOfferRescinded(offer) => self.inverse_offer_rescinded(&offer),
-            Command::AgentsListed { agents, is_complete } => {
-                self.agents_listed(agents, is_complete)
-            }
-            Command::AgentsGone(agents) => {
-                self.with_volumes(|it| it.agents_gone(&agents));
-                self.with_network(|network, _| network.expel(&agents));
-            }
-            Command::Tick => self.wakes_at = None, // This was the wake-up we asked for.
-            Command::StatusUpdate(update) => self.status_update(&update),
-            Command::Reported(agent, report) => self.with_volumes(|it| it.reported(&agent, report)),
-            Command::NetworkReported(agent, report) => self.network_reported(&agent, report),
-            Command::ContentReported(agent, report) => self.store_reported(&agent, report),
-            Command::Probed { probe, outcome } => self.probed(probe, outcome),
-            Command::Resume => {
-                self.with_volumes(Volumes::resume);
-                if self.volumes.is_resyncing() {
-                    self.skip_unknown_runs();
-                }
-            }
-            Command::OffsiteMoved => self.with_volumes(Volumes::offsite_moved),
-            Command::OffsiteIs(location) => {
-                self.with_volumes(|it| it.set_offsite(location.is_some()));
-                self.with_content(|it, _| it.offsite_is(location));
-            }
-            Command::RehearsalEnded => self.rehearse(false),
-            Command::WallClockRead(wall) => self.read_wall_clock(wall),
-        }
+        self.set_clocks();
+        self.apps.get_mut().tracking.pending.begin_command(self.settings.max_instances_per_command);
+        self.volumes.get_mut().begin_turn();
+        self.with_jobs(Jobs::tick);
+        self.dispatch(command);
         self.fire_timers();
         self.settle();
         self.ask_for_offers();
         self.with_volumes(Volumes::send_requests);
-        self.update_queue();
-        self.update_arriving();
-        self.set_alarm();
-        // Writes go first, because any reply or call may depend on them.
-        let writes = self.writes.take().into_iter().map(Effect::Persist);
-        writes.chain(std::mem::take(&mut self.effects)).collect()
+        self.with_apps(|apps| {
+            apps.instances().update_queue();
+            apps.placement().update_arriving();
+        });
+        self.outbox.wake_at(self.next_timer());
+        self.outbox.take()
     }
 
     /// Returns a read-only snapshot of the state. This is cheap, because the maps are shared rather than copied.
@@ -262,123 +121,181 @@ impl Marathon {
 
     /// The number of tasks that are being killed and have not ended yet.
     pub fn kills_in_progress(&self) -> usize {
-        self.kills.len()
+        self.apps.tracking.kills.len()
     }
 
-    /// Reconciles every app that is marked as changed, and advances every deployment whose current step is done.
-    /// Repeats until nothing is left to do.
-    fn settle(&mut self) {
-        loop {
-            if let Some(app) = self.pending.next_touched() {
-                self.review(&app);
-            } else if self.with_volumes(Volumes::reconcile_next) {
-                // Its step may have touched an app, which comes first.
-            } else if let Some(deployment) = self.rollouts.next_due() {
-                self.advance(&deployment);
-            } else if !self.settle_jobs() {
-                return;
+    /// Begins or ends a read-only trial of a restored backup. It keeps away from what the old cluster may still use: the
+    /// off-site repository, external volumes, and whatever jobs work on. It has to begin before the first command.
+    pub fn rehearse(&mut self, is_on: bool) {
+        self.with_jobs(|jobs, cx| jobs.set_held(cx, is_on));
+        self.with_content(|content, _, _| content.rehearse(is_on));
+        self.with_volumes(|volumes, cx| volumes.rehearse(cx, is_on));
+    }
+
+    /// See [`Self::rehearse`].
+    pub fn is_rehearsal(&self) -> bool {
+        self.state.jobs.is_held
+    }
+
+    /// Hands a command to the part that it is for.
+    fn dispatch(&mut self, command: Command) {
+        match command {
+            Command::Within { request, scope, command } => match scope.check(&self.state, &command)
+            {
+                Ok(()) => self.dispatch(*command),
+                Err(refusal) => self.outbox.reply(request, Err(refusal)),
+            },
+            Command::ChangeApps(ChangeApps { request, changes, force, caller }) => {
+                let edit = Edit::of_apps(changes);
+                let started = self.with_apps(|apps| {
+                    apps.deployments().start_change(&edit, force, caller.as_ref())
+                });
+                self.outbox.reply(request, started.map(Reply::Deploying));
             }
-        }
-    }
-
-    fn review(&mut self, app: &AppId) {
-        self.review_start(app);
-        // Which volumes the app has decides which instances can come back.
-        self.review_volumes(app);
-        self.follow_conversion(app);
-        self.review_mounts(app);
-        self.review_last_agents(app);
-        self.reconcile(app);
-        self.prefer_suspended(app);
-        // The rest follows from the instances as they are now.
-        self.update_vacating(app);
-        self.volumes.review_copies(app);
-        self.review_role(app);
-        self.release_dependants(app);
-        self.wake_dependants(app);
-        self.review_network_of(app);
-        self.review_content_of(app);
-    }
-
-    fn fire_timers(&mut self) {
-        if self.volumes.next_timer().is_some_and(|at| at <= self.now) {
-            self.with_volumes(Volumes::tick);
-        }
-        while let Some(timer) = self.timers.take_due(self.now) {
-            match timer {
-                Timer::Revive(_) => {} // Handled after every command by `ask_for_offers`.
-                Timer::Backoff(app) => self.refresh_launchable(&app),
-                Timer::MachinePorts(_) | Timer::DeclinedOffers(_) => {
-                    self.subscription.wants_offers = true
-                }
-                Timer::Kills => self.send_kills(),
-                Timer::Launch(instance) => self.check_launch(&instance),
-                Timer::Unreachable(instance) => self.check_unreachable(&instance),
-                Timer::Probe(instance, check) => self.probe(&instance, check),
-                Timer::Relay(probe) => self.repeat_probe(probe),
-                Timer::Reconcile => self.reconcile_tasks(),
-                Timer::App(app) => self.pending.touch(&app),
-                Timer::Drain(task) => self.end_drain(&task),
-                Timer::Balancer(name) => self.forget_balancer(&name),
-                Timer::Vacating => self.review_vacating(),
-                Timer::InverseOffers => self.stop_vacating_unconfirmed(),
-                Timer::Holder(app) => self.destroy_holder(&app),
-                Timer::Confirm => self.confirm_tasks(),
-                Timer::WriteBehind => self.write_behind(),
-                Timer::Postponed => self.pending.resume_postponed(),
+            Command::ChangeGroup(ChangeGroup { request, id, change, force, caller }) => {
+                let started = Edit::of_group(&self.state, &id, change).and_then(|edit| {
+                    self.with_apps(|apps| {
+                        apps.deployments().start_change(&edit, force, caller.as_ref())
+                    })
+                });
+                self.outbox.reply(request, started.map(Reply::Deploying));
             }
-        }
-        if self.network.next_timer().is_some_and(|at| at <= self.now) {
-            self.with_network(|network, apps| network.tick(apps));
-        }
-        if self.content.next_timer().is_some_and(|at| at <= self.now) {
-            self.with_content(|content, needs| content.tick(needs));
+            Command::KillTasks(kill) => {
+                let outcome = self.with_apps(|apps| apps.kill_tasks(&kill));
+                self.outbox.reply(kill.request, outcome);
+            }
+            Command::CancelDeployment { request, deployment, force, caller } => {
+                let outcome = self.with_apps(|apps| {
+                    apps.deployments().cancel_deployment(&deployment, force, caller.as_ref())
+                });
+                self.outbox.reply(request, outcome);
+            }
+            Command::ControlDeployment { request, deployment, control } => {
+                self.ask_apps(request, |apps| {
+                    apps.deployments().control_deployment(&deployment, control)
+                });
+            }
+            Command::SetStrategy { request, app, strategy } => {
+                self.ask_apps(request, |apps| apps.deployments().set_strategy(&app, strategy));
+            }
+            Command::ChangeDomain { request, change } => {
+                self.ask_apps(request, |apps| apps.documents().change_domain(change));
+            }
+            Command::PutDocument(put) => {
+                self.ask_apps(put.request, |apps| apps.documents().put_document(put));
+            }
+            Command::Balancer { request, name, report } => {
+                self.ask_apps(request, |apps| apps.instances().balancer_reported(&name, report));
+            }
+            Command::ResetDelay { request, app } => {
+                self.ask_apps(request, |apps| apps.instances().reset_delay(&app));
+            }
+            Command::Autoscale { request, orders } => self.ask_apps(request, |apps| {
+                orders.into_iter().for_each(|order| apps.scaling().autoscale(order));
+                Ok(())
+            }),
+            Command::SetAsleep { request, apps: ids, is_asleep } => {
+                self.ask_apps(request, |apps| {
+                    ids.iter().for_each(|app| apps.scaling().set_asleep(app, is_asleep));
+                    Ok(())
+                })
+            }
+            Command::StatusUpdate(update) => {
+                self.with_apps(|apps| apps.instances().status_update(&update))
+            }
+            Command::Probed { probe, outcome } => {
+                self.with_apps(|apps| apps.instances().probed(probe, outcome))
+            }
+            Command::InverseOffers(offers) => {
+                self.with_apps(|apps| apps.placement().inverse_offers(offers))
+            }
+            Command::InverseOfferRescinded(offer) => {
+                self.with_apps(|apps| apps.placement().inverse_offer_rescinded(&offer));
+            }
+            Command::Offers(offers) => self.offers(offers),
+            // Offers are accepted or declined immediately, so the core never holds an offer that could be rescinded.
+            Command::Rescinded(_) => {}
+
+            Command::Job { request, change } => {
+                let outcome = self.change_job(change);
+                self.outbox.reply(request, outcome);
+            }
+            Command::ForJobs(command) => self.dispatch_to_jobs(*command),
+
+            Command::ChangeVolume { request, volume, change } => {
+                let outcome = self.with_volumes(|volumes, cx| volumes.change(cx, &volume, change));
+                self.outbox.confirm(request, outcome);
+            }
+            Command::SetProtection { request, app, protection } => {
+                let outcome =
+                    self.with_volumes(|volumes, cx| volumes.protect(cx, &app, protection));
+                self.outbox.confirm(request, outcome);
+            }
+            Command::BindToMachine { request, id, agent, path } => {
+                let outcome = self.bind_to_machine(&id, &agent, path);
+                self.outbox.confirm(request, outcome);
+            }
+            Command::ReleaseMachine { request, id, host } => {
+                let outcome = self.release_machine(&id, host.as_deref());
+                self.outbox.confirm(request, outcome);
+            }
+            Command::Reported(agent, report) => {
+                self.with_volumes(|volumes, cx| volumes.reported(cx, &agent, report))
+            }
+            Command::OffsiteMoved => self.with_volumes(Volumes::offsite_moved),
+            Command::OffsiteIs(location) => {
+                self.with_volumes(|volumes, _| volumes.set_offsite(location.is_some()));
+                self.with_content(|content, cx, _| content.offsite_is(cx, location));
+            }
+
+            Command::Content { request, change } => {
+                let outcome = self.change_content(change);
+                self.outbox.confirm(request, outcome);
+            }
+            Command::ContentReported(agent, report) => self.content_reported(&agent, report),
+
+            Command::Isolate { request, isolation } => {
+                self.with_network(|network, cx, _| network.isolate(cx, isolation));
+                self.outbox.reply(request, Ok(Reply::Done));
+            }
+            Command::Encrypt { request, is_encrypted } => {
+                self.with_network(|network, cx, apps| network.encrypt(cx, is_encrypted, apps));
+                self.outbox.reply(request, Ok(Reply::Done));
+            }
+            Command::NetworkReported(agent, report) => self.network_reported(&agent, report),
+
+            Command::Subscribed { framework, master } => self.subscribed(framework, &master),
+            Command::Disconnected => self.disconnected(),
+            Command::FrameworkRemoved => self.framework_removed(),
+            Command::AgentsListed { agents, is_complete } => {
+                self.agents_listed(agents, is_complete)
+            }
+            Command::AgentsGone(agents) => self.agents_gone(&agents),
+            Command::Resume => self.resume(),
+            Command::RehearsalEnded => self.rehearse(false),
+            Command::WallClockRead(wall) => self.read_wall_clock(wall),
+            Command::Tick => self.outbox.woken(),
         }
     }
 
-    fn set_alarm(&mut self) {
-        let timers = [
-            self.timers.next(),
-            self.jobs.next_timer(),
-            self.content.next_timer(),
-            self.network.next_timer(),
-            self.volumes.next_timer(),
-        ];
-        let next = timers.into_iter().flatten().min();
-        if let Some(at) = next.filter(|_| next != self.wakes_at) {
-            self.effects.push(Effect::WakeAt(at));
-        }
-        self.wakes_at = next;
+    /// Has the apps carry out a request that has no result, and replies.
+    fn ask_apps(
+        &mut self,
+        request: RequestId,
+        command: impl FnOnce(&mut AppsHandler<'_>) -> Result<(), Refusal>,
+    ) {
+        let outcome = self.with_apps(command);
+        self.outbox.confirm(request, outcome);
     }
 
-    fn clocks(&self) -> Now {
-        Now { instant: self.now, wall: self.wall() }
+    fn read_wall_clock(&mut self, wall: Timestamp) {
+        self.state.clock = WallClock::new(self.now, wall);
+        self.set_clocks();
+        self.with_apps(|apps| apps.wall_clock_changed());
     }
 
     fn wall(&self) -> Timestamp {
         self.state.clock.read(self.now)
-    }
-
-    fn publish(&mut self, event: Event) {
-        self.effects.push(Effect::Publish(Box::new(event)));
-    }
-
-    fn call(&mut self, call: Call) {
-        self.effects.push(Effect::Call(call));
-    }
-
-    fn reply(&mut self, to: RequestId, reply: Reply) {
-        self.effects.push(Effect::Reply { to, reply });
-    }
-
-    /// Runs a request that has no result value, and replies with success or the refusal.
-    fn confirm(&mut self, to: RequestId, run: impl FnOnce(&mut Self) -> Result<(), Refusal>) {
-        let reply = run(self).map_or_else(Reply::Refused, |()| Reply::Done);
-        self.reply(to, reply);
-    }
-
-    fn refuse(&mut self, to: RequestId, refusal: Refusal) {
-        self.reply(to, Reply::Refused(refusal));
     }
 }
 

@@ -9,16 +9,19 @@
 mod apps;
 pub mod claims;
 pub mod domains;
-mod effect;
+mod event;
 mod network;
 mod records;
 mod snapshot;
 pub mod survey;
 
 pub use apps::Apps;
-pub use effect::Effect;
+pub use event::Event;
 pub use network::Network;
 pub use records::{
     PREFIX, Records, encryption, is_encrypted, isolation, no_encryption, without_machines,
 };
 pub use snapshot::{Encryption, Refused, Snapshot, Way};
+
+/// What the scheduler lends [`Network`] for a command.
+pub type Context = runtime::Context<Network>;

@@ -19,15 +19,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use model::{AgentId, AppId, InstanceId, Instant, RecordWrite, Timestamp};
+use model::{AgentId, AppId, InstanceId, Timestamp};
 use overlay::feed::Feed;
 use overlay::pool::Pool;
 use overlay::settings::Revisions;
 use overlay::{Endpoint, Entry, Ranges, Service};
-use runtime::{Deadlines, Now, Seeded};
+use runtime::{Part, Seeded};
 
 use crate::records::Path;
-use crate::{Apps, Effect, Records, Snapshot};
+use crate::{Apps, Context, Event, Records, Snapshot};
 
 /// How long changes are gathered, since each update costs every agent a transaction in its kernel.
 const GATHERING: Duration = Duration::from_millis(25);
@@ -36,7 +36,7 @@ const REVIEW_INTERVAL: Duration = Duration::from_secs(10);
 const MEMORY: i64 = 30 * 86_400_000;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Timer {
+pub enum Timer {
     /// The map may have changed, or a kill may no longer have to wait for it.
     Publish,
     /// An agent may have been silent for too long.
@@ -50,14 +50,8 @@ enum Timer {
 pub struct Network {
     wanted_ranges: Ranges,
     random: Seeded,
-    now: Instant,
-    wall: Timestamp,
-    timers: Deadlines<Timer>,
-    effects: Vec<Effect>,
     snapshot: Snapshot,
     revisions: Revisions,
-    /// Whether messages can reach the agents.
-    is_connected: bool,
     /// Whether an app has ever been on the network. Its ranges are stored from then on.
     is_founded: bool,
     feed: Feed,
@@ -79,19 +73,20 @@ pub struct Network {
     withdrawals: withdrawals::Withdrawals,
 }
 
+impl Part for Network {
+    type Timer = Timer;
+    type Message = overlay::messages::Notice;
+    type Event = Event;
+}
+
 impl Network {
     /// A network without apps. `ranges` come into force as soon as no container has an address in other ones.
     pub fn new(ranges: Ranges, seed: u64) -> Self {
         Self {
             wanted_ranges: ranges,
             random: Seeded::new(seed),
-            now: Instant::ZERO,
-            wall: Timestamp::default(),
-            timers: Deadlines::default(),
-            effects: Vec::new(),
             snapshot: Snapshot::default(),
             revisions: Revisions::default(),
-            is_connected: false,
             is_founded: false,
             feed: Feed::default(),
             subnets: Pool::default(),
@@ -108,13 +103,8 @@ impl Network {
         }
     }
 
-    /// Sets the time for the commands that follow.
-    pub fn advance(&mut self, now: Now) {
-        (self.now, self.wall) = (now.instant, now.wall);
-    }
-
     /// Goes on from the records of the last leader.
-    pub fn restore(&mut self, records: Records, apps: &dyn Apps) {
+    pub fn restore(&mut self, cx: &mut Context, records: Records, apps: &dyn Apps) {
         let Records {
             ranges,
             subnets,
@@ -133,33 +123,23 @@ impl Network {
         (self.subnets, self.addresses) = (subnets, addresses);
         sockets
             .into_iter()
-            .for_each(|(agent, socket)| self.restore_peer(&agent, socket, keys.remove(&agent)));
-        self.found(ranges.unwrap_or(self.wanted_ranges), apps);
+            .for_each(|(agent, socket)| self.restore_peer(cx, &agent, socket, keys.remove(&agent)));
+        self.found(cx, ranges.unwrap_or(self.wanted_ranges), apps);
         let unneeded: Vec<_> =
             self.addresses.holders().filter(|it| !self.needs.contains_key(it)).cloned().collect();
-        unneeded.iter().for_each(|it| self.addresses.release(it, self.wall));
-        self.publish(apps);
+        unneeded.iter().for_each(|it| self.addresses.release(it, cx.wall));
+        self.publish(cx, apps);
     }
 
     /// Does what is due.
-    pub fn tick(&mut self, apps: &dyn Apps) {
-        while let Some(timer) = self.timers.take_due(self.now) {
+    pub fn tick(&mut self, cx: &mut Context, apps: &dyn Apps) {
+        while let Some(timer) = cx.take_due_timer() {
             match timer {
-                Timer::Publish => self.publish(apps),
-                Timer::Review => self.review(apps),
-                Timer::Survey => self.survey(apps),
+                Timer::Publish => self.publish(cx, apps),
+                Timer::Review => self.review(cx, apps),
+                Timer::Survey => self.survey(cx, apps),
             }
         }
-    }
-
-    /// When [`Self::tick`] has something to do.
-    pub fn next_timer(&self) -> Option<Instant> {
-        self.timers.next()
-    }
-
-    /// The effects of the commands since the last call.
-    pub fn take_effects(&mut self) -> Vec<Effect> {
-        std::mem::take(&mut self.effects)
     }
 
     /// The state for readers.
@@ -183,71 +163,67 @@ impl Network {
     }
 
     /// Makes the map from scratch.
-    fn found(&mut self, ranges: Ranges, apps: &dyn Apps) {
-        self.persist(Path::Ranges.write(Some(ranges)));
+    fn found(&mut self, cx: &mut Context, ranges: Ranges, apps: &dyn Apps) {
+        cx.persist(Path::Ranges.write(Some(ranges)));
         (self.is_founded, self.feed) = (true, Feed::new(self.random.next_u64(), ranges));
         (self.attached, self.published, self.needs) = Default::default();
         self.subnets.resize(ranges.subnet_count());
         self.addresses.resize(ranges.address_count());
-        self.timers.arm(self.now + REVIEW_INTERVAL, Timer::Review);
+        cx.timers.arm(cx.now + REVIEW_INTERVAL, Timer::Review);
         self.publish_settings();
-        self.republish_peers();
+        self.republish_peers(cx);
         self.stale.extend(apps.ids());
-        self.update_map(apps);
+        self.update_map(cx, apps);
         self.feed.mark_origin();
-        self.call_roll();
+        self.call_roll(cx);
     }
 
     /// Notes that the definition, the instances or the traffic of `app` may have changed.
-    pub fn app_changed(&mut self, app: &AppId) {
+    pub fn app_changed(&mut self, cx: &mut Context, app: &AppId) {
         self.stale.insert(app.clone());
-        self.effects.push(Effect::JoinRole);
-        self.publish_soon();
+        cx.join_role();
+        self.publish_soon(cx);
     }
 
-    fn publish_soon(&mut self) {
-        self.timers.arm_by(self.now + GATHERING, Timer::Publish);
-    }
-
-    fn persist(&mut self, write: RecordWrite) {
-        self.effects.push(Effect::Persist(write));
+    fn publish_soon(&mut self, cx: &mut Context) {
+        cx.timers.arm_by(cx.now + GATHERING, Timer::Publish);
     }
 
     /// Brings the map up to date, and tells the agents that wait for news.
-    fn publish(&mut self, apps: &dyn Apps) {
+    fn publish(&mut self, cx: &mut Context, apps: &dyn Apps) {
         let had_containers = self.has_containers_to_reach();
-        self.update_map(apps);
+        self.update_map(cx, apps);
         let (wanted, map) = (self.wanted_ranges, self.feed.map());
         // A container cannot change its address, so other ranges have to wait until there is none.
         let is_vacant = || !map.endpoints().any(|(.., it)| it.is_attached);
         if !self.is_founded || (map.ranges() != wanted && is_vacant()) {
-            self.found(wanted, apps);
+            self.found(cx, wanted, apps);
         }
         self.are_invitations_stale |= self.has_containers_to_reach() != had_containers;
-        self.review_invitations(apps);
-        self.advance_encryption();
+        self.review_invitations(cx, apps);
+        self.advance_encryption(cx);
         for (slot, claim) in self.subnets.take_writes() {
-            self.persist(Path::Subnet(slot).write(claim));
+            cx.persist(Path::Subnet(slot).write(claim));
         }
         for (slot, claim) in self.addresses.take_writes() {
-            self.persist(Path::Address(slot).write(claim));
+            cx.persist(Path::Address(slot).write(claim));
         }
         if !self.snapshot.balancers.is_empty()
             && self.snapshot.map.machines() != self.feed.map().machines()
         {
-            self.effects.push(Effect::Reroute);
+            cx.emit(Event::Reroute);
         }
         self.snapshot.map = self.feed.map().clone();
-        self.send_news();
-        self.end_withdrawals();
+        self.send_news(cx);
+        self.end_withdrawals(cx);
     }
 
-    fn review(&mut self, apps: &dyn Apps) {
-        self.timers.arm(self.now + REVIEW_INTERVAL, Timer::Review);
-        self.review_peers();
-        self.review_refusals();
+    fn review(&mut self, cx: &mut Context, apps: &dyn Apps) {
+        cx.timers.arm(cx.now + REVIEW_INTERVAL, Timer::Review);
+        self.review_peers(cx);
+        self.review_refusals(cx);
         self.are_invitations_stale = true;
-        let limit = Timestamp::from_millis(self.wall.as_millis() - MEMORY);
+        let limit = Timestamp::from_millis(cx.wall.as_millis() - MEMORY);
         self.subnets.forget(limit);
         self.addresses.forget(limit);
         if self.needs.len() > self.feed.map().services().len() {
@@ -255,10 +231,10 @@ impl Network {
                 self.give_address(&service);
             }
         }
-        self.publish(apps);
+        self.publish(cx, apps);
     }
 
-    fn update_map(&mut self, apps: &dyn Apps) {
+    fn update_map(&mut self, cx: &mut Context, apps: &dyn Apps) {
         let Self { is_founded: true, stale, attached, .. } = self else { return };
         let was_idle = attached.is_empty();
         for app in &*stale {
@@ -270,11 +246,11 @@ impl Network {
             self.stale.extend(apps.ids());
         }
         for app in std::mem::take(&mut self.stale) {
-            self.publish_app(&app, apps);
+            self.publish_app(cx, &app, apps);
         }
     }
 
-    fn publish_app(&mut self, app: &AppId, apps: &dyn Apps) {
+    fn publish_app(&mut self, cx: &mut Context, app: &AppId, apps: &dyn Apps) {
         let (mut endpoints, mut services) = (BTreeMap::new(), BTreeSet::new());
         if !self.attached.is_empty() {
             endpoints = apps.endpoints_of(app, self.feed.map());
@@ -284,20 +260,25 @@ impl Network {
             services.extend(self.attached.get(app).cloned().map(Service::App));
         }
         let before = self.published.remove(app).unwrap_or_default();
-        self.publish_services(&before, &services);
+        self.publish_services(cx, &before, &services);
         if !services.is_empty() || !endpoints.is_empty() {
             self.published.insert(app.clone(), services);
         }
-        self.publish_endpoints(app, endpoints);
+        self.publish_endpoints(cx, app, endpoints);
         self.publish_zones(app, apps);
     }
 
-    fn publish_services(&mut self, before: &BTreeSet<Service>, after: &BTreeSet<Service>) {
+    fn publish_services(
+        &mut self,
+        cx: &Context,
+        before: &BTreeSet<Service>,
+        after: &BTreeSet<Service>,
+    ) {
         for service in before.difference(after) {
             if let Some(count @ 2..) = self.needs.remove(service) {
                 self.needs.insert(service.clone(), count - 1);
             } else {
-                self.addresses.release(service, self.wall);
+                self.addresses.release(service, cx.wall);
                 self.feed.set(Entry::Service(service.clone(), None));
             }
         }
@@ -309,14 +290,19 @@ impl Network {
         }
     }
 
-    fn publish_endpoints(&mut self, app: &AppId, mut wanted: BTreeMap<InstanceId, Endpoint>) {
+    fn publish_endpoints(
+        &mut self,
+        cx: &mut Context,
+        app: &AppId,
+        mut wanted: BTreeMap<InstanceId, Endpoint>,
+    ) {
         let map = self.feed.map().clone();
         let ids: BTreeSet<_> =
             map.endpoints_of(app).map(|(id, _)| id).chain(wanted.keys()).cloned().collect();
         for id in ids {
             let (old, new) = (map.endpoint(app, &id), wanted.remove(&id));
             if old != new.as_ref() {
-                self.count_endpoint(old, new.as_ref());
+                self.count_endpoint(cx, old, new.as_ref());
                 self.feed.set(Entry::Endpoint(app.clone(), id, new));
             }
         }

@@ -23,7 +23,7 @@ mod attachment;
 mod colocation;
 pub mod copies;
 mod disk;
-mod effect;
+mod event;
 mod host_paths;
 mod inventory;
 pub mod left_behind;
@@ -41,7 +41,7 @@ mod volumes;
 pub use affinity::{Affinity, Neighbour, Site};
 pub use attachment::{Attachment, Presence};
 pub use disk::{Conflict, Disk, Fault, Lineage};
-pub use effect::Effect;
+pub use event::Event;
 pub use host_paths::{HostFolder, HostVolume};
 pub use inventory::{Export, Inventory};
 pub use matching::LocalVolume;
@@ -55,3 +55,6 @@ pub use reservation::{ROLE, is_role, role_within};
 pub use set::{Lifecycle, VolumeSet, has_disk_without};
 pub use users::User;
 pub use volumes::{Prepared, Rename, Seat, Settings, Volumes};
+
+/// What the scheduler lends [`Volumes`] for a command.
+pub type Context = runtime::Context<Volumes>;

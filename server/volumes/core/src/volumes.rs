@@ -29,9 +29,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use matching::offer::Offer;
-use model::{AgentId, AppId, FrameworkId, InstanceId, Instant, RecordWrite, Role};
+use model::{AgentId, AppId, FrameworkId, InstanceId, Role};
 use run_spec::VersionedRunSpec;
-use runtime::Now;
+use runtime::Part;
 
 pub use self::launches::Prepared;
 pub use self::renaming::Rename;
@@ -39,7 +39,7 @@ pub use self::room::Seat;
 use crate::parts::{
     AgentRules, Apps, EndingTasks, Environment, OfferScan, Resync, SetIndex, Timer,
 };
-use crate::{Attachment, Effect, Inventory, Owner, Records, VolumeSet, role_within};
+use crate::{Attachment, Context, Event, Inventory, Owner, Records, VolumeSet, role_within};
 
 /// What the flags decide.
 #[derive(Debug, Clone)]
@@ -71,6 +71,12 @@ pub struct Volumes {
     copying: copying::Copying,
 }
 
+impl Part for Volumes {
+    type Timer = Timer;
+    type Message = model::copying::Request;
+    type Event = Event;
+}
+
 impl Volumes {
     /// A core without volumes. `generation` is that of the cluster.
     pub fn new(settings: Settings, seed: u128, generation: u64) -> Self {
@@ -90,21 +96,16 @@ impl Volumes {
         }
     }
 
-    /// Sets the time for the commands that follow.
-    pub fn advance(&mut self, now: Now) {
-        (self.env.now, self.env.wall) = (now.instant, now.wall);
-    }
-
     /// The instances that are stopped from now until the next call count as stopped together.
     pub fn begin_turn(&mut self) {
         self.sets.begin_turn();
     }
 
     /// Goes on from the records of the last leader.
-    pub fn restore(&mut self, records: Records) {
-        records.sets.into_iter().for_each(|it| self.restore_set(it));
+    pub fn restore(&mut self, cx: &mut Context, records: Records) {
+        records.sets.into_iter().for_each(|it| self.restore_set(cx, it));
         for (agent, name, discard) in records.discards {
-            self.restore_discard(&agent, name, discard);
+            self.restore_discard(cx, &agent, name, discard);
         }
         self.inventory.protections = records.protections;
         self.inventory.default_protection = records.default_protection;
@@ -115,12 +116,12 @@ impl Volumes {
     }
 
     /// The master has accepted the subscription.
-    pub fn subscribed(&mut self, framework: FrameworkId) {
-        (self.env.framework, self.env.connected_at) = (Some(framework), self.env.now);
+    pub fn subscribed(&mut self, cx: &mut Context, framework: FrameworkId) {
+        (self.env.framework, self.env.connected_at) = (Some(framework), cx.now);
         (self.inspections.agents, self.inspections.is_complete) = Default::default();
         self.ending.forget_strays();
-        self.resume_channels();
-        self.review_resync();
+        self.resume_channels(cx);
+        self.review_resync(cx);
     }
 
     /// The connection to the master has ended.
@@ -136,7 +137,7 @@ impl Volumes {
     }
 
     /// An instance with volumes has changed, or is gone.
-    pub fn attach(&mut self, instance: &InstanceId, attachment: Option<Attachment>) {
+    pub fn attach(&mut self, cx: &Context, instance: &InstanceId, attachment: Option<Attachment>) {
         match attachment {
             Some(attachment) => self.inventory.attachments.insert(instance.clone(), attachment),
             None => self.inventory.attachments.remove(instance),
@@ -144,7 +145,7 @@ impl Volumes {
         if attachment.is_some_and(Attachment::waits_for_launch)
             && let Some(set) = self.set_of(instance)
         {
-            self.inspect(&set.agent, Some(&set.label));
+            self.inspect(cx, &set.agent, Some(&set.label));
         }
     }
 
@@ -154,30 +155,20 @@ impl Volumes {
     }
 
     /// Does what is due.
-    pub fn tick(&mut self) {
-        while let Some(timer) = self.env.timers.take_due(self.env.now) {
+    pub fn tick(&mut self, cx: &mut Context) {
+        while let Some(timer) = cx.take_due_timer() {
             match timer {
                 Timer::Scan => self.scan.end(),
-                Timer::Reservation(label) => self.check_reservation(&label),
-                Timer::Expiry(label) => self.expire(&label),
+                Timer::Reservation(label) => self.check_reservation(cx, &label),
+                Timer::Expiry(label) => self.expire(cx, &label),
                 Timer::Copies(label) => self.copying.wake(label),
                 Timer::Channel(agent) => self.channel_is_due(&agent),
-                Timer::Inspection(agent) => self.inspect_again(&agent),
-                Timer::Resync => self.review_resync(),
-                Timer::Placing(path) => self.widen_search(path),
-                Timer::Colocation => self.env.effects.push(Effect::WantOffers),
+                Timer::Inspection(agent) => self.inspect_again(cx, &agent),
+                Timer::Resync => self.review_resync(cx),
+                Timer::Placing(path) => self.widen_search(cx, path),
+                Timer::Colocation => cx.want_offers(),
             }
         }
-    }
-
-    /// When [`Self::tick`] has something to do.
-    pub fn next_timer(&self) -> Option<Instant> {
-        self.env.timers.next()
-    }
-
-    /// The effects of the commands since the last call.
-    pub fn take_effects(&mut self) -> Vec<Effect> {
-        std::mem::take(&mut self.env.effects)
     }
 
     /// The state for readers.
@@ -191,24 +182,20 @@ impl Volumes {
     }
 
     /// Whether no new data may go to the agent of `offer`.
-    fn avoids(&self, offer: &Offer) -> bool {
+    fn avoids(&self, cx: &Context, offer: &Offer) -> bool {
         self.agents.is_vacated(&offer.agent)
-            || offer.is_avoided(self.env.settings.maintenance_lead, self.env.wall)
-    }
-
-    fn persist(&mut self, write: RecordWrite) {
-        self.env.effects.push(Effect::Persist(write));
+            || offer.is_avoided(self.env.settings.maintenance_lead, cx.wall)
     }
 
     /// Has the apps reviewed whose instances may have to follow a change of the sets of `owner`.
-    fn announce(&mut self, owner: &Owner) {
+    fn announce(&mut self, cx: &mut Context, owner: &Owner) {
         let users = self
             .inventory
             .users_of(owner)
             .into_iter()
             .filter(|(_, it)| !it.is_job)
             .map(|(it, _)| it);
-        self.env.effects.extend(owner.app().into_iter().chain(users).cloned().map(Effect::Changed));
+        cx.emit_all(owner.app().into_iter().chain(users).cloned().map(Event::Changed));
         self.creation.due.extend(owner.path().cloned());
     }
 
@@ -230,7 +217,7 @@ impl Volumes {
         }
     }
 
-    fn new_label(&mut self, owner: &Owner) -> InstanceId {
-        self.env.entropy.instance_id(owner.place(), self.env.wall)
+    fn new_label(&mut self, cx: &Context, owner: &Owner) -> InstanceId {
+        self.env.entropy.instance_id(owner.place(), cx.wall)
     }
 }

@@ -7,7 +7,7 @@
 use tracing_subscriber::filter::LevelFilter;
 
 /// Each module with the name of its logger. A module's submodules are named after it.
-const LOGGERS: [(&str, &str); 29] = [
+const LOGGERS: [(&str, &str); 38] = [
     ("agent_service", "ekiden::agent"),
     ("cli", "ekiden::cli"),
     ("console", "ekiden::console"),
@@ -19,6 +19,15 @@ const LOGGERS: [(&str, &str); 29] = [
     ("driver::members", "ekiden::members"),
     ("host", "ekiden"),
     ("lb", "ekiden::lb"),
+    ("marathon_core::apps", "marathon_core::marathon"),
+    ("marathon_core::apps::deployments::stages", "marathon_core::marathon::stages"),
+    ("marathon_core::apps::instances", "marathon_core::marathon::vacating::moves"),
+    ("marathon_core::apps::instances::draining", "marathon_core::marathon::draining"),
+    ("marathon_core::apps::instances::endings", "marathon_core::marathon::blame"),
+    ("marathon_core::apps::placement::rebalancing", "marathon_core::marathon::rebalancing"),
+    ("marathon_core::apps::scaling", "marathon_core::marathon::autoscaling"),
+    ("marathon_core::apps::scaling::sleeping", "marathon_core::marathon::sleeping"),
+    ("marathon_core::marathon::volumes", "marathon_core::marathon::projects"),
     ("marathon_service", "ekiden::marathon"),
     ("master_service", "ekiden::master"),
     ("nameserver", "ekiden::dns"),
@@ -95,6 +104,8 @@ mod tests {
             ("web::listen", "ekiden::web::listen"),
             ("net::tls", "ekiden::tls"),
             ("program", "ekiden"),
+            ("marathon_core::apps::deployments", "marathon_core::marathon::deployments"),
+            ("marathon_core::apps::deployments::stages", "marathon_core::marathon::stages"),
             ("webpki", "webpki"),
             ("marathon_core::rollout", "marathon_core::rollout"),
         ] {

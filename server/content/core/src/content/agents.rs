@@ -10,7 +10,7 @@ use model::{AgentId, AppId, Instant};
 
 use super::jobs::Urgency;
 use super::{Content, Timer};
-use crate::{Agent, Effect, Item, Kind};
+use crate::{Agent, Context, Event, Item, Kind};
 
 /// How long the answers to a greeting of all agents are waited for.
 const ROLL_CALL: Duration = Duration::from_secs(10);
@@ -45,23 +45,28 @@ pub(super) struct Peer {
 
 impl Content {
     /// The master has accepted the subscription. Its roster follows.
-    pub fn connected(&mut self) {
-        Vec::from_iter(self.peers.keys().cloned()).iter().for_each(|it| self.drop_agent(it));
-        (self.is_connected, self.is_complete) = (true, false);
-        self.call_roll();
+    pub fn connected(&mut self, cx: &mut Context) {
+        Vec::from_iter(self.peers.keys().cloned()).iter().for_each(|it| self.drop_agent(cx, it));
+        self.is_complete = false;
+        self.call_roll(cx);
     }
 
     /// The connection to the master has ended.
     pub fn disconnected(&mut self) {
-        (self.is_connected, self.is_complete) = (false, false);
+        self.is_complete = false;
     }
 
     /// The master has listed some agents. One without an entry is lost, or has no store.
-    pub fn agents_listed(&mut self, agents: Vec<(AgentId, Option<Member>)>, is_complete: bool) {
+    pub fn agents_listed(
+        &mut self,
+        cx: &mut Context,
+        agents: Vec<(AgentId, Option<Member>)>,
+        is_complete: bool,
+    ) {
         for (id, member) in agents {
             self.due.extend(self.state.held_by(&id));
             let Some(Member { host, is_deactivated }) = member else {
-                self.drop_agent(&id);
+                self.drop_agent(cx, &id);
                 continue;
             };
             let known =
@@ -70,7 +75,7 @@ impl Content {
             let agent = Agent { host, is_deactivated, is_heard: false, address, platform };
             self.state.agents.insert(id.clone(), agent);
             self.peers.entry(id.clone()).or_default();
-            self.greet(&id);
+            self.greet(cx, &id);
         }
         if is_complete && !self.is_complete {
             self.due.extend(self.state.items.keys());
@@ -78,52 +83,52 @@ impl Content {
         self.is_complete = is_complete;
     }
 
-    pub(super) fn call_roll(&mut self) {
+    pub(super) fn call_roll(&mut self, cx: &mut Context) {
         self.state.is_calling = self.state.is_awake;
-        if self.state.is_awake && self.is_connected {
-            self.effects.push(Effect::JoinRole);
-            self.timers.arm(self.now + ROLL_CALL, Timer::RollCall);
-            Vec::from_iter(self.peers.keys().cloned()).iter().for_each(|it| self.greet(it));
+        if self.state.is_awake && cx.is_connected {
+            cx.join_role();
+            cx.timers.arm(cx.now + ROLL_CALL, Timer::RollCall);
+            Vec::from_iter(self.peers.keys().cloned()).iter().for_each(|it| self.greet(cx, it));
         }
     }
 
-    pub(super) fn end_roll_call(&mut self) {
+    pub(super) fn end_roll_call(&mut self, cx: &mut Context) {
         if std::mem::take(&mut self.state.is_calling) {
-            self.timers.disarm(&Timer::RollCall);
+            cx.timers.disarm(&Timer::RollCall);
             self.due.append(&mut self.short);
-            self.effects.push(Effect::CopiesReported);
+            cx.emit(Event::CopiesReported);
         }
     }
 
     /// The agent's process may be new, and its disk empty.
-    fn greet(&mut self, agent: &AgentId) {
+    fn greet(&mut self, cx: &mut Context, agent: &AgentId) {
         if self.state.is_awake {
             // The copies that have made these a surplus may be gone by now.
             self.due.extend(self.jobs.cancel_all(agent, |it| it == Urgency::Release));
             self.unheard.insert(agent.clone());
-            self.survey(agent);
+            self.survey(cx, agent);
         }
     }
 
-    fn drop_agent(&mut self, agent: &AgentId) {
-        self.note_copies(agent, Vec::new());
+    fn drop_agent(&mut self, cx: &mut Context, agent: &AgentId) {
+        self.note_copies(cx, agent, Vec::new());
         for root in self.jobs.cancel_all(agent, |_| true) {
             self.note_jobs_of(root);
         }
         self.peers.remove(agent);
         self.unheard.remove(agent);
         self.state.agents.remove(agent);
-        self.timers.disarm(&Timer::Survey(agent.clone()));
+        cx.timers.disarm(&Timer::Survey(agent.clone()));
     }
 
     /// Has `agent` report again. An open survey is replaced, since its result may be older than the reason for this one.
-    pub fn survey(&mut self, agent: &AgentId) {
+    pub fn survey(&mut self, cx: &mut Context, agent: &AgentId) {
         let Some(peer) = self.peers.get_mut(agent) else { return };
         if let Some(open) = peer.survey {
             self.jobs.remove(agent, open);
         }
         peer.survey = Some(self.jobs.add(agent, Urgency::Survey, Order::Survey));
-        self.timers.arm(self.now + SURVEY_INTERVAL, Timer::Survey(agent.clone()));
+        cx.timers.arm(cx.now + SURVEY_INTERVAL, Timer::Survey(agent.clone()));
     }
 
     /// Whether `agent` has yet to answer a survey.
@@ -131,16 +136,16 @@ impl Content {
         self.peers.get(agent).is_some_and(|peer| peer.survey.is_some())
     }
 
-    pub(super) fn survey_holder(&mut self, agent: &AgentId) {
+    pub(super) fn survey_holder(&mut self, cx: &mut Context, agent: &AgentId) {
         if self.state.held_by(agent).next().is_some() || self.unheard.contains(agent) {
-            self.survey(agent);
+            self.survey(cx, agent);
         } else {
-            self.timers.arm(self.now + SURVEY_INTERVAL, Timer::Survey(agent.clone()));
+            cx.timers.arm(cx.now + SURVEY_INTERVAL, Timer::Survey(agent.clone()));
         }
     }
 
     /// An agent has reported.
-    pub fn reported(&mut self, id: &AgentId, report: Report) {
+    pub fn reported(&mut self, cx: &mut Context, id: &AgentId, report: Report) {
         let Report { address, platform, jobs, mut wants, needs_survey, volumes, copies } = report;
         let Some(agent) = self.state.agents.get(id).filter(|_| self.state.is_awake) else { return };
         if (&*agent.address, &*agent.platform) != (&*address, &*platform) {
@@ -148,8 +153,8 @@ impl Content {
                 Agent { address: address.into(), platform: platform.into(), ..agent.clone() };
             self.state.agents.insert(id.clone(), agent);
         }
-        self.note_copies(id, copies);
-        self.note_volumes(id, volumes);
+        self.note_copies(cx, id, copies);
+        self.note_volumes(cx, id, volumes);
         let survey = self.peers.get(id).and_then(|it| it.survey);
         // The survey may have been made before any of the other jobs ended.
         let (surveys, others): (Vec<_>, Vec<_>) =
@@ -158,24 +163,24 @@ impl Content {
             if status != Status::Running
                 && let Some(order) = self.jobs.remove(id, job)
             {
-                self.job_ended(id, order, status);
+                self.job_ended(cx, id, order, status);
             }
         }
         if needs_survey && survey.is_none() {
-            self.survey(id);
+            self.survey(cx, id);
         }
         wants.truncate(MAX_WANTS);
         let sources = self.sources_for(id, &wants);
         let Some(peer) = self.peers.get_mut(id) else { return };
         peer.wants = wants;
         let is_fresh =
-            |(told, at): &(Sources, Instant)| *told == sources && self.now < *at + ANSWER_INTERVAL;
+            |(told, at): &(Sources, Instant)| *told == sources && cx.now < *at + ANSWER_INTERVAL;
         if !sources.is_empty() && !peer.answered.as_ref().is_some_and(is_fresh) {
             self.jobs.repeat(id.clone());
         }
     }
 
-    fn job_ended(&mut self, agent: &AgentId, order: Order, status: Status) {
+    fn job_ended(&mut self, cx: &mut Context, agent: &AgentId, order: Order, status: Status) {
         let outcome = match status {
             Status::Failed(reason) => Err(reason.chars().take(1_000).collect::<String>()),
             Status::Found(found) => Ok(found),
@@ -184,42 +189,42 @@ impl Content {
         match order {
             Order::Survey => {
                 self.peers.entry(agent.clone()).or_default().survey = None;
-                self.effects.extend(
-                    self.state.has_unwritten(agent).then(|| Effect::Surveyed(agent.clone())),
+                cx.emit_all(
+                    self.state.has_unwritten(agent).then(|| Event::Surveyed(agent.clone())),
                 );
                 match outcome {
-                    Ok(found) => self.surveyed(agent, found.into_iter().collect()),
+                    Ok(found) => self.surveyed(cx, agent, found.into_iter().collect()),
                     Err(reason) => {
                         tracing::warn!("the agent {agent} cannot list its store: {reason}");
-                        self.timers.arm(self.now + ROLL_CALL, Timer::Survey(agent.clone()));
+                        cx.timers.arm(cx.now + ROLL_CALL, Timer::Survey(agent.clone()));
                     }
                 }
             }
             Order::Hold(root, _) | Order::Restore(root) => {
-                self.copy_ended(agent, root, outcome.map(drop))
+                self.copy_ended(cx, agent, root, outcome.map(drop))
             }
             // If it has failed, the next survey finds the root again.
             Order::Release(roots) => self.due.extend(roots),
-            Order::Save(root) => self.save_ended(agent, root, outcome.map(drop)),
-            Order::Forget(roots) => self.forgetting_ended(&roots, outcome.map(drop)),
+            Order::Save(root) => self.save_ended(cx, agent, root, outcome.map(drop)),
+            Order::Forget(roots) => self.forgetting_ended(cx, &roots, outcome.map(drop)),
         }
     }
 
-    fn surveyed(&mut self, agent: &AgentId, found: BTreeMap<Digest, u64>) {
+    fn surveyed(&mut self, cx: &mut Context, agent: &AgentId, found: BTreeMap<Digest, u64>) {
         for root in
             Vec::from_iter(self.state.held_by(agent).filter(|it| !found.contains_key(it)).copied())
         {
             tracing::warn!("the agent {agent} no longer holds {root}");
-            self.update(root, |it| it.holders.retain(|it| it != agent));
+            self.update(cx, root, |it| it.holders.retain(|it| it != agent));
         }
         for (root, bytes) in found {
             if self.jobs.releasing(&root).any(|it| it == agent) {
                 continue;
             }
             if !self.state.items.contains_key(&root) {
-                self.state.set(root, Some(Item::new(bytes, Kind::Unknown, self.wall)));
+                self.state.set(root, Some(Item::new(bytes, Kind::Unknown, cx.wall)));
             }
-            self.update(root, |it| it.holders.extend([agent.clone()]));
+            self.update(cx, root, |it| it.holders.extend([agent.clone()]));
         }
         if self.unheard.remove(agent) {
             self.state.agents.get_mut(agent).into_iter().for_each(|it| it.is_heard = true);
@@ -258,18 +263,17 @@ impl Content {
         })
     }
 
-    pub(super) fn send_requests(&mut self) {
+    pub(super) fn send_requests(&mut self, cx: &mut Context) {
         for agent in self.jobs.take_outdated() {
-            let Some(peer) = self.peers.get(&agent).filter(|_| self.is_connected) else { continue };
+            let Some(peer) = self.peers.get(&agent).filter(|_| cx.is_connected) else { continue };
             let (jobs, sources) = (self.jobs.listed(&agent), self.sources_for(&agent, &peer.wants));
             if jobs.is_empty() {
-                self.timers.disarm(&Timer::Repeat(agent.clone()));
+                cx.timers.disarm(&Timer::Repeat(agent.clone()));
             } else {
-                self.timers.arm(self.now + REPEAT, Timer::Repeat(agent.clone()));
+                cx.timers.arm(cx.now + REPEAT, Timer::Repeat(agent.clone()));
             }
-            self.peers.entry(agent.clone()).or_default().answered =
-                Some((sources.clone(), self.now));
-            self.effects.push(Effect::Tell(agent, Request { jobs, sources, ..Request::default() }));
+            self.peers.entry(agent.clone()).or_default().answered = Some((sources.clone(), cx.now));
+            cx.send(&agent, Request { jobs, sources, ..Request::default() });
         }
     }
 }

@@ -8,24 +8,30 @@ use model::content::{Digest, ImageName};
 use super::jobs::Urgency;
 use super::{Content, Needs};
 use crate::item::MAX_NAMES;
-use crate::{Change, Item, Kind, Name, Refusal};
+use crate::{Change, Context, Item, Kind, Name, Refusal};
 
 impl Content {
     /// Carries out a client's request.
     ///
     /// # Errors
     /// If it is refused; nothing has changed then.
-    pub fn change(&mut self, change: Change, needs: &dyn Needs) -> Result<(), Refusal> {
+    pub fn change(
+        &mut self,
+        cx: &mut Context,
+        change: Change,
+        needs: &dyn Needs,
+    ) -> Result<(), Refusal> {
         match change {
-            Change::Wake => self.wake(),
-            Change::Claim { root, name, upload } => self.claim(root, name, upload)?,
-            Change::Remove { root, name } => self.remove(root, name, needs)?,
+            Change::Wake => self.wake(cx),
+            Change::Claim { root, name, upload } => self.claim(cx, root, name, upload)?,
+            Change::Remove { root, name } => self.remove(cx, root, name, needs)?,
         }
         Ok(())
     }
 
     fn claim(
         &mut self,
+        cx: &mut Context,
         root: Digest,
         name: Name,
         upload: Option<(AgentId, Summary)>,
@@ -35,7 +41,7 @@ impl Content {
         let mut item = match summary {
             Some(Summary { bytes, image }) => {
                 let kind = image.map_or(Kind::Tree, Kind::Image);
-                Item { bytes, kind, ..known.unwrap_or(Item::new(bytes, Kind::Unknown, self.wall)) }
+                Item { bytes, kind, ..known.unwrap_or(Item::new(bytes, Kind::Unknown, cx.wall)) }
             }
             None => known.ok_or(Refusal::Unknown(root))?,
         };
@@ -47,29 +53,29 @@ impl Content {
             return Err(Refusal::TooManyNames);
         }
         let former = self.state.tagged(&name.text).filter(|it| *it != root);
-        item.unneeded_since = item.unneeded_since.filter(|_| !name.is_pushed).map(|_| self.wall);
-        item.add_name(Name { at: self.wall, ..name.clone() });
-        self.wake();
+        item.unneeded_since = item.unneeded_since.filter(|_| !name.is_pushed).map(|_| cx.wall);
+        item.add_name(Name { at: cx.wall, ..name.clone() });
+        self.wake(cx);
         self.idle_since.remove(&root);
-        item.saved = item.saved.or(self.offsite_again(root));
+        item.saved = item.saved.or(self.offsite_again(cx, root));
         // In this order, a failover in between cannot leave the tag without an image.
-        self.store(root, item);
-        former.into_iter().for_each(|it| self.update(it, |it| it.lose_tag(&name.text)));
+        self.store(cx, root, item);
+        former.into_iter().for_each(|it| self.update(cx, it, |it| it.lose_tag(&name.text)));
         // Somebody may have made room.
         self.failures.remove(&root);
-        taker.into_iter().for_each(|it| self.hold_upload(&it, root));
+        taker.into_iter().for_each(|it| self.hold_upload(cx, &it, root));
         Ok(())
     }
 
     /// The agent that has taken an upload has all of it already.
-    fn hold_upload(&mut self, agent: &AgentId, root: Digest) {
+    fn hold_upload(&mut self, cx: &mut Context, agent: &AgentId, root: Digest) {
         let is_there = self.state.sources(&root).any(|(id, _)| id == agent)
             || self.jobs.getting(&root).any(|it| it == agent);
         let copies = self.state.sources(&root).filter(|(_, it)| !it.is_deactivated).count();
         if !is_there && copies < 2 && self.state.agents.contains_key(agent) {
             if self.jobs.releasing(&root).any(|it| it == agent) {
                 // An open survey may be from before that release.
-                self.survey(agent);
+                self.survey(cx, agent);
             }
             self.order_copy(
                 agent,
@@ -80,14 +86,20 @@ impl Content {
         }
     }
 
-    fn remove(&mut self, root: Digest, name: String, needs: &dyn Needs) -> Result<(), Refusal> {
+    fn remove(
+        &mut self,
+        cx: &mut Context,
+        root: Digest,
+        name: String,
+        needs: &dyn Needs,
+    ) -> Result<(), Refusal> {
         if self.state.tagged(&name) != Some(root) {
             return Err(Refusal::NotPushed(name));
         }
-        self.update(root, |it| it.names.retain(|it| it.text != name));
+        self.update(cx, root, |it| it.names.retain(|it| it.text != name));
         let is_nameless = self.state.items.get(&root).is_some_and(|it| it.names.is_empty());
         if is_nameless && self.may_sweep(needs) && !needs.roots().contains(&root) {
-            self.sweep(root);
+            self.sweep(cx, root);
         }
         Ok(())
     }

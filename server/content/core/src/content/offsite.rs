@@ -14,7 +14,7 @@ use super::jobs::Urgency;
 use super::{Content, Timer};
 use crate::item::Saved;
 use crate::records::{Leftover, Path};
-use crate::{Effect, Item};
+use crate::{Context, Item};
 
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
 const LONGEST_PAUSE: Duration = Duration::from_secs(600);
@@ -37,7 +37,7 @@ pub(super) struct Offsite {
 
 impl Content {
     /// The off-site repository has the location with this fingerprint, or there is none.
-    pub fn offsite_is(&mut self, location: Option<String>) {
+    pub fn offsite_is(&mut self, cx: &mut Context, location: Option<String>) {
         if self.state.offsite == location {
             return;
         }
@@ -46,7 +46,7 @@ impl Content {
         }
         self.state.offsite = location;
         self.offsite.failures_in_a_row = 0;
-        self.timers.disarm(&Timer::Offsite);
+        cx.timers.disarm(&Timer::Offsite);
         self.failures.clear();
         self.due.extend(self.state.items.keys());
     }
@@ -60,39 +60,39 @@ impl Content {
     }
 
     /// `root` is being swept.
-    pub(super) fn leave_offsite(&mut self, root: Digest, item: &Item) {
+    pub(super) fn leave_offsite(&mut self, cx: &mut Context, root: Digest, item: &Item) {
         self.offsite.unsaved.remove(&root);
         if let Some(Saved { location, .. }) = item.saved.clone() {
-            self.persist(Path::Leftover(root).put(Leftover { location: location.clone() }));
+            cx.persist(Path::Leftover(root).put(Leftover { location: location.clone() }));
             self.offsite.leftovers.insert(root, location);
         }
     }
 
     /// A swept root is wanted again. Returns where a part of it may still be.
-    pub(super) fn offsite_again(&mut self, root: Digest) -> Option<Saved> {
+    pub(super) fn offsite_again(&mut self, cx: &mut Context, root: Digest) -> Option<Saved> {
         let location = self.offsite.leftovers.remove(&root)?;
-        self.persist(Path::Leftover(root).delete());
+        cx.persist(Path::Leftover(root).delete());
         Some(Saved { location, is_whole: false })
     }
 
-    pub(super) fn tend_offsite(&mut self) {
+    pub(super) fn tend_offsite(&mut self, cx: &mut Context) {
         let is_busy = self.offsite.job.as_ref().is_some_and(|(_, id)| self.jobs.is_open(*id));
         let must_wait =
-            self.is_rehearsal || self.state.is_calling || self.timers.contains(&Timer::Offsite);
+            self.is_rehearsal || self.state.is_calling || cx.timers.contains(&Timer::Offsite);
         let Some(location) =
             self.state.offsite.as_ref().filter(|_| !is_busy && !must_wait).cloned()
         else {
             return;
         };
         if let Some((agent, order)) =
-            self.next_save(&location).or_else(|| self.next_forgetting(&location))
+            self.next_save(cx, &location).or_else(|| self.next_forgetting(cx, &location))
         {
             let id = self.jobs.add(&agent, Urgency::Offsite, order);
             self.offsite.job = Some((agent, id));
         }
     }
 
-    fn next_save(&mut self, location: &str) -> Option<(AgentId, Order)> {
+    fn next_save(&mut self, cx: &mut Context, location: &str) -> Option<(AgentId, Order)> {
         loop {
             let Offsite { unsaved, last_tried, .. } = &self.offsite;
             let start = last_tried.map_or(Bound::Unbounded, Bound::Excluded);
@@ -102,7 +102,7 @@ impl Content {
             let sources = self.state.sources(&root).map(|(id, _)| id).filter(is_free);
             if let Some(agent) = self.in_turn(sources) {
                 // Whatever becomes of the job, a sweep has to look there.
-                self.update(root, |it| {
+                self.update(cx, root, |it| {
                     it.saved = Some(Saved { location: location.to_owned(), is_whole: false })
                 });
                 return Some((agent, Order::Save(root)));
@@ -112,13 +112,13 @@ impl Content {
         }
     }
 
-    fn next_forgetting(&mut self, location: &str) -> Option<(AgentId, Order)> {
+    fn next_forgetting(&mut self, cx: &mut Context, location: &str) -> Option<(AgentId, Order)> {
         // Nobody has the keys of a former location.
         while let Some(first) =
             self.offsite.leftovers.first_entry().filter(|it| it.get() != location)
         {
             let (root, _) = first.remove_entry();
-            self.persist(Path::Leftover(root).delete());
+            cx.persist(Path::Leftover(root).delete());
         }
         let first = self.offsite.leftovers.iter().take(MAX_FORGOTTEN);
         let roots = Vec::from_iter(first.filter(|(_, it)| *it == location).map(|(root, _)| *root));
@@ -134,14 +134,15 @@ impl Content {
 
     pub(super) fn save_ended(
         &mut self,
+        cx: &mut Context,
         agent: &AgentId,
         root: Digest,
         outcome: Result<(), String>,
     ) {
-        self.pace(outcome.is_ok());
+        self.pace(cx, outcome.is_ok());
         match outcome {
             Ok(()) => {
-                self.update(root, |it| it.saved.iter_mut().for_each(|it| it.is_whole = true));
+                self.update(cx, root, |it| it.saved.iter_mut().for_each(|it| it.is_whole = true));
                 if !self.failures.contains_key(&root) {
                     self.state.problems.remove(&root);
                 }
@@ -150,19 +151,24 @@ impl Content {
         }
     }
 
-    pub(super) fn forgetting_ended(&mut self, roots: &[Digest], outcome: Result<(), String>) {
-        self.pace(outcome.is_ok());
+    pub(super) fn forgetting_ended(
+        &mut self,
+        cx: &mut Context,
+        roots: &[Digest],
+        outcome: Result<(), String>,
+    ) {
+        self.pace(cx, outcome.is_ok());
         match outcome {
             Ok(()) => {
                 for root in roots.iter().filter(|it| self.offsite.leftovers.remove(it).is_some()) {
-                    self.effects.push(Effect::Persist(Path::Leftover(*root).delete()));
+                    cx.persist(Path::Leftover(*root).delete());
                 }
             }
             Err(reason) => tracing::warn!("cannot delete unneeded content off site: {reason}"),
         }
     }
 
-    fn pace(&mut self, has_succeeded: bool) {
+    fn pace(&mut self, cx: &mut Context, has_succeeded: bool) {
         let Offsite { failures_in_a_row, turn, .. } = &mut self.offsite;
         if has_succeeded {
             *failures_in_a_row = 0;
@@ -170,6 +176,6 @@ impl Content {
         }
         let pause = (FIRST_PAUSE * (1 << (*failures_in_a_row).min(10))).min(LONGEST_PAUSE);
         (*failures_in_a_row, *turn) = (failures_in_a_row.saturating_add(1), turn.wrapping_add(1));
-        self.timers.arm(self.now + pause, Timer::Offsite);
+        cx.timers.arm(cx.now + pause, Timer::Offsite);
     }
 }

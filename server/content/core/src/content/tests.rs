@@ -10,9 +10,9 @@ use model::content::Digest;
 use model::content::calls::{ImageFacts, Summary};
 use model::content::messages::{Order, Report, Request, Status};
 use model::{AgentId, Instant, PathId, Timestamp};
-use runtime::Now;
+use runtime::{Effect, Hosted, Now};
 
-use crate::{Change, Content, Effect, Member, Name, Needs, Records};
+use crate::{Change, Content, Context, Member, Name, Needs, Records};
 
 const A: Digest = Digest([1; 32]);
 const B: Digest = Digest([2; 32]);
@@ -21,7 +21,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 #[derive(Default)]
 struct Definitions {
     roots: BTreeSet<Digest>,
-    is_hearing: bool,
+    is_resyncing: bool,
 }
 
 impl Needs for Definitions {
@@ -29,8 +29,8 @@ impl Needs for Definitions {
         self.roots.clone()
     }
 
-    fn is_hearing(&self) -> bool {
-        self.is_hearing
+    fn is_resyncing(&self) -> bool {
+        self.is_resyncing
     }
 }
 
@@ -47,7 +47,7 @@ struct Machine {
 }
 
 struct World {
-    core: Content,
+    core: Hosted<Content>,
     era: u64,
     now: Instant,
     /// How far the wall clock is ahead.
@@ -76,7 +76,7 @@ impl World {
         let machine =
             |it: &&str| (agent(it), Machine { host: it[..1].to_owned(), ..Machine::default() });
         let mut world = Self {
-            core: Content::new(DAY, 0, 0),
+            core: Hosted::new(Content::new(DAY, 0, 0)),
             era: 0,
             now: Instant::ZERO,
             skew: Duration::ZERO,
@@ -94,12 +94,13 @@ impl World {
     fn fail_over(&mut self, is_complete: bool) {
         let mut records = Records::default();
         self.records.iter().for_each(|(path, value)| records.add(path, value).unwrap());
-        self.core = Content::new(7 * DAY, (self.requests.len() as u64) << 32, self.era);
+        self.core =
+            Hosted::new(Content::new(7 * DAY, (self.requests.len() as u64) << 32, self.era));
         let location = self.location.clone();
-        self.run(|core, _| {
-            core.restore(records);
-            core.offsite_is(location);
-            core.connected();
+        self.run(|core, cx, _| {
+            core.restore(cx, records);
+            core.offsite_is(cx, location);
+            core.connected(cx);
         });
         self.list(&Vec::from_iter(self.machines.keys().cloned()), is_complete);
     }
@@ -111,7 +112,7 @@ impl World {
         };
         let listed =
             Vec::from_iter(agents.iter().map(|it| (it.clone(), self.machines.get(it).map(member))));
-        self.run(|core, _| core.agents_listed(listed, is_complete));
+        self.run(|core, cx, _| core.agents_listed(cx, listed, is_complete));
     }
 
     fn lose(&mut self, id: &AgentId) -> Machine {
@@ -129,11 +130,15 @@ impl World {
         self.machines.get_mut(id).unwrap()
     }
 
-    fn run<T>(&mut self, command: impl FnOnce(&mut Content, &Definitions) -> T) -> T {
+    fn run<T>(&mut self, command: impl FnOnce(&mut Content, &mut Context, &Definitions) -> T) -> T {
         let wall = Timestamp::from_millis((self.now + self.skew).as_millis().try_into().unwrap());
-        self.core.advance(Now { instant: self.now, wall });
-        let answer = command(&mut self.core, &self.needs);
-        let (mut effects, mut count) = (VecDeque::from(self.core.settle()), 0);
+        self.core.set_clock(Now { instant: self.now, wall }, true);
+        let (answer, effects) = self.core.run(|core, cx| {
+            let answer = command(core, cx, &self.needs);
+            core.settle(cx);
+            answer
+        });
+        let (mut effects, mut count) = (VecDeque::from(effects), 0);
         while let Some(effect) = effects.pop_front() {
             count += 1;
             assert!(count < 10_000, "the talk does not end");
@@ -142,10 +147,13 @@ impl World {
                     Some(value) => self.records.insert(write.path, value.to_vec()),
                     None => self.records.remove(&write.path),
                 };
-            } else if let Effect::Tell(id, request) = effect {
+            } else if let Effect::Send(id, request) = effect {
                 if let Some(report) = self.serve(&id, &request) {
-                    self.core.reported(&id, report);
-                    effects.extend(self.core.settle());
+                    let ((), more) = self.core.run(|core, cx| {
+                        core.reported(cx, &id, report);
+                        core.settle(cx);
+                    });
+                    effects.extend(more);
                 }
                 self.requests.push((id, request));
             }
@@ -170,25 +178,25 @@ impl World {
         let end = self.now + time;
         while let Some(at) = self.core.next_timer().filter(|it| *it <= end) {
             self.now = at;
-            self.run(|core, needs| core.tick(needs));
+            self.run(|core, cx, needs| core.tick(cx, needs));
         }
         self.now = end;
     }
 
     fn upload(&mut self, root: Digest, text: &str) {
-        self.run(|core, _| core.wake());
+        self.run(|core, cx, _| core.wake(cx));
         let (name, state) = (name(text), self.core.snapshot());
         let taker = state.candidates(Some(&name.group), &root)[0].0.clone();
         let image = text.starts_with("ekiden.invalid/").then(ImageFacts::default);
         let claim =
             Change::Claim { root, name, upload: Some((taker, Summary { bytes: 9, image })) };
-        self.run(|core, needs| core.change(claim, needs)).unwrap();
+        self.run(|core, cx, needs| core.change(cx, claim, needs)).unwrap();
     }
 
     fn deploy(&mut self, root: Digest) {
         self.upload(root, "site");
         self.needs.roots.insert(root);
-        self.run(|core, _| core.need(root));
+        self.run(|core, cx, _| core.need(cx, root));
     }
 
     fn holders(&self, root: Digest) -> Vec<AgentId> {

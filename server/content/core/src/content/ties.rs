@@ -8,43 +8,48 @@ use model::content::messages::{Copies, Seeded, Writes};
 use model::{AgentId, VolumeId};
 
 use super::Content;
-use crate::Effect;
+use crate::Context;
+use crate::Event;
 use crate::records::{Path, Unwritten};
 
 impl Content {
     /// What was recorded in another era is from a backup, and may have been written to since.
-    pub(super) fn restore_unwritten(&mut self, all: BTreeMap<AgentId, (u64, BTreeSet<VolumeId>)>) {
+    pub(super) fn restore_unwritten(
+        &mut self,
+        cx: &mut Context,
+        all: BTreeMap<AgentId, (u64, BTreeSet<VolumeId>)>,
+    ) {
         for (agent, (recorded, volumes)) in all {
             if recorded == self.era {
                 self.state.unwritten.insert(agent, volumes);
             } else {
-                self.persist(Path::Unwritten(agent).delete());
+                cx.persist(Path::Unwritten(agent).delete());
             }
         }
     }
 
     /// None of the volumes that `agent` has reported is of any interest now.
-    pub fn forget_unwritten(&mut self, agent: &AgentId) {
+    pub fn forget_unwritten(&mut self, cx: &mut Context, agent: &AgentId) {
         if self.state.unwritten.remove(agent).is_some() {
-            self.persist(Path::Unwritten(agent.clone()).delete());
+            cx.persist(Path::Unwritten(agent.clone()).delete());
         }
     }
 
-    pub(super) fn note_volumes(&mut self, agent: &AgentId, volumes: Vec<Seeded>) {
+    pub(super) fn note_volumes(&mut self, cx: &mut Context, agent: &AgentId, volumes: Vec<Seeded>) {
         let is_news = !volumes.is_empty() || self.state.unwritten.contains_key(agent);
         let unwritten = volumes.iter().filter(|it| it.state != Writes::Some);
         let unwritten = BTreeSet::from_iter(unwritten.map(|it| it.id.clone()));
         if unwritten.is_empty() {
-            self.forget_unwritten(agent);
+            self.forget_unwritten(cx, agent);
         } else if self.state.unwritten.get(agent) != Some(&unwritten) {
             let record = Unwritten { era: self.era, volumes: unwritten.clone() };
-            self.persist(Path::Unwritten(agent.clone()).put(record));
+            cx.persist(Path::Unwritten(agent.clone()).put(record));
             self.state.unwritten.insert(agent.clone(), unwritten);
         }
-        self.effects.extend(is_news.then(|| Effect::Seeded(agent.clone(), volumes)));
+        cx.emit_all(is_news.then(|| Event::Seeded(agent.clone(), volumes)));
     }
 
-    pub(super) fn note_copies(&mut self, agent: &AgentId, copies: Vec<Copies>) {
+    pub(super) fn note_copies(&mut self, cx: &mut Context, agent: &AgentId, copies: Vec<Copies>) {
         let (Some(peer), all) = (self.peers.get_mut(agent), &mut self.state.copies) else { return };
         if peer.apps.iter().filter_map(|app| all.get(app)?.get(agent)).eq(&copies) {
             return;
@@ -59,6 +64,6 @@ impl Content {
         for it in copies {
             all.entry(it.app.clone()).or_default().insert(agent.clone(), it);
         }
-        self.effects.push(Effect::CopiesReported);
+        cx.emit(Event::CopiesReported);
     }
 }

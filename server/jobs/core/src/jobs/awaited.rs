@@ -1,7 +1,7 @@
 //! The runs that deployments wait for. A run names its deployment, so a new leader finds it and makes no second one.
 
 use super::Jobs;
-use crate::{Job, JobId, Outcome, Run, Trigger};
+use crate::{Context, Job, JobId, Outcome, Run, Trigger};
 
 impl Job {
     /// The run that `deployment` has asked for.
@@ -18,7 +18,7 @@ impl Jobs {
     }
 
     /// Runs a job for `deployment`, unless that has been done.
-    pub fn run_for(&mut self, deployment: &str, job: &JobId) {
+    pub fn run_for(&mut self, cx: &mut Context, deployment: &str, job: &JobId) {
         let Some(present) = self.job(job).filter(|it| it.run_for(deployment).is_none()) else {
             return;
         };
@@ -27,21 +27,26 @@ impl Jobs {
             let is_outdated = |it: &Run| it.end().is_none() && it.due_at < present.version();
             for run in present.runs.values().filter(|it| is_outdated(it)) {
                 if self.is_abandoned(run) {
-                    self.stop_run(job, run, Outcome::Stopped);
+                    self.stop_run(cx, job, run, Outcome::Stopped);
                 }
             }
         }
-        self.start_run(job, Trigger::Deployment(deployment.to_owned()));
+        self.start_run(cx, job, Trigger::Deployment(deployment.to_owned()));
     }
 
     /// The deployment has ended while it was waiting for `jobs`. A task that runs is left alone, since half a migration is
     /// worse than a whole one.
-    pub fn release<'a>(&mut self, deployment: &str, jobs: impl IntoIterator<Item = &'a JobId>) {
+    pub fn release<'a>(
+        &mut self,
+        cx: &mut Context,
+        deployment: &str,
+        jobs: impl IntoIterator<Item = &'a JobId>,
+    ) {
         self.awaited.remove(deployment);
         for id in jobs {
             let run = self.job(id).and_then(|it| it.run_for(deployment).cloned());
             if let Some(run) = run.filter(|it| it.end().is_none() && it.live_attempt().is_none()) {
-                self.end_run(id, run, Outcome::Stopped);
+                self.end_run(cx, id, run, Outcome::Stopped);
             }
         }
     }

@@ -7,7 +7,7 @@ use model::Timestamp;
 use wire::jobs::Overlap;
 
 use super::{Jobs, Timer};
-use crate::{JobId, Outcome, Trigger};
+use crate::{Context, JobId, Outcome, Trigger};
 
 /// How often the wall clock is read, since it may jump.
 const GLANCE: Duration = Duration::from_secs(5);
@@ -18,12 +18,12 @@ const MAX_LATE_RUNS: usize = 100;
 
 impl Jobs {
     /// Enters the job's next run in the calendar.
-    pub(super) fn plan(&mut self, id: &JobId) {
-        let now = self.now.wall;
+    pub(super) fn plan(&mut self, cx: &mut Context, id: &JobId) {
+        let now = cx.wall;
         let is_wrong = |cursor: &Timestamp| cursor.as_millis() > now.as_millis() + MAX_AHEAD_MS;
         if self.job(id).is_some_and(|it| it.ledger.cursors.iter().any(is_wrong)) {
             tracing::warn!(job.id = %id, "the clock has gone back by more than a day, so job `{id}` goes on from now");
-            self.book(id, |it| it.cursors.fill(now));
+            self.book(cx, id, |it| it.cursors.fill(now));
         }
         let next = self.change(id, |job| {
             job.next_due =
@@ -36,26 +36,25 @@ impl Jobs {
         }
     }
 
-    pub(super) fn watch_calendar(&mut self) {
+    pub(super) fn watch_calendar(&mut self, cx: &mut Context) {
         let Some(due) = self.calendar.next() else { return };
-        let left = u64::try_from(due.as_millis() - self.now.wall.as_millis()).unwrap_or(0);
-        self.timers
-            .arm_by(self.now.instant + Duration::from_millis(left).min(GLANCE), Timer::Calendar);
+        let left = u64::try_from(due.as_millis() - cx.wall.as_millis()).unwrap_or(0);
+        cx.timers.arm_by(cx.now + Duration::from_millis(left).min(GLANCE), Timer::Calendar);
     }
 
     /// `before` is the previous reading of the wall clock.
-    pub(super) fn make_due_runs(&mut self, before: Timestamp) {
-        if before.as_millis() > self.now.wall.as_millis() + MAX_AHEAD_MS {
-            self.state.jobs.clone().keys().for_each(|id| self.plan(id));
+    pub(super) fn make_due_runs(&mut self, cx: &mut Context, before: Timestamp) {
+        if before.as_millis() > cx.wall.as_millis() + MAX_AHEAD_MS {
+            self.state.jobs.clone().keys().for_each(|id| self.plan(cx, id));
         }
-        while let Some(id) = self.calendar.take_due(self.now.wall) {
-            self.catch_up(&id);
-            self.plan(&id);
+        while let Some(id) = self.calendar.take_due(cx.wall) {
+            self.catch_up(cx, &id);
+            self.plan(cx, &id);
         }
     }
 
-    fn catch_up(&mut self, id: &JobId) {
-        let (Some(job), now) = (self.job(id), self.now.wall) else { return };
+    fn catch_up(&mut self, cx: &mut Context, id: &JobId) {
+        let (Some(job), now) = (self.job(id), cx.wall) else { return };
         // Schedules that are due at the same time share a run. One missed run stands for all of its schedule.
         let mut due = BTreeMap::new();
         for (schedule, cursor) in job.schedules_in_force() {
@@ -72,16 +71,16 @@ impl Jobs {
             let trigger = Trigger::Schedule {
                 starting_deadline_seconds: schedule.starting_deadline_seconds(),
             };
-            let Some(run) = self.new_run(id, trigger, at) else { continue };
+            let Some(run) = self.new_run(cx, id, trigger, at) else { continue };
             let overlap = schedule.overlap(&job.definition.json);
             if !is_in_time {
-                self.end_run(id, run, Outcome::Missed);
+                self.end_run(cx, id, run, Outcome::Missed);
             } else if matches!(overlap, Overlap::Skip | Overlap::Replace) && Some(at) != newest {
-                self.end_run(id, run, Outcome::Skipped);
+                self.end_run(cx, id, run, Outcome::Skipped);
             } else {
-                self.admit(id, run, overlap);
+                self.admit(cx, id, run, overlap);
             }
         }
-        self.book(id, |it| it.cursors.iter_mut().for_each(|cursor| *cursor = now.max(*cursor)));
+        self.book(cx, id, |it| it.cursors.iter_mut().for_each(|cursor| *cursor = now.max(*cursor)));
     }
 }

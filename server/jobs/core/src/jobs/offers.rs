@@ -13,7 +13,7 @@ use proto::mesos::v1;
 use task_info::{Launch, task_info};
 
 use super::Jobs;
-use crate::{Attempt, Call, Job, JobId, Phase, Run, task};
+use crate::{Attempt, Call, Context, Job, JobId, Phase, Run, task};
 
 const MAX_MATCH_ATTEMPTS: usize = 20_000;
 const MAX_PER_OFFER: usize = 100;
@@ -42,6 +42,7 @@ pub struct Surroundings {
 
 struct Launching<'a> {
     core: &'a mut Jobs,
+    cx: &'a mut Context,
     role: &'a Role,
     around: &'a Surroundings,
 }
@@ -64,7 +65,7 @@ impl Queue for Launching<'_> {
         if self.around.too_early.contains(id) {
             return Some(Err(vec![RejectReason::DependencyWakes]));
         }
-        if offer.is_avoided(self.around.maintenance_lead, self.core.now.wall) {
+        if offer.is_avoided(self.around.maintenance_lead, self.cx.wall) {
             return Some(Err(vec![RejectReason::AgentMaintenance]));
         }
         if task.spec.is_attached() && self.around.keeper.is_none() {
@@ -83,7 +84,7 @@ impl Queue for Launching<'_> {
                 Ok(placement) => placement,
                 Err(reasons) => return Some(Err(reasons)),
             };
-        let launch = self.core.launch(&job, offer, &placement, self.around)?;
+        let launch = self.core.launch(self.cx, &job, offer, &placement, self.around)?;
         Some(Ok(Placed {
             launch,
             left: placement.left,
@@ -95,8 +96,8 @@ impl Queue for Launching<'_> {
 
 impl Jobs {
     /// Takes offers of the master.
-    pub fn offered(&mut self, offers: Vec<Offer>, around: &Surroundings) {
-        self.touched.clone().iter().for_each(|id| self.tend(id));
+    pub fn offered(&mut self, cx: &mut Context, offers: Vec<Offer>, around: &Surroundings) {
+        self.touched.clone().iter().for_each(|id| self.tend(cx, id));
         let mut by_role = BTreeMap::<Role, Vec<Offer>>::new();
         offers.into_iter().for_each(|it| by_role.entry(it.role.clone()).or_default().push(it));
         for (role, offers) in by_role {
@@ -110,14 +111,14 @@ impl Jobs {
                 waiting.filter(|it| it.definition.json.high_priority == Some(true)).collect();
             let (count, mut pass) =
                 (offers.len(), Pass::new(offers, MAX_MATCH_ATTEMPTS, MAX_PER_OFFER));
-            let mut queue = Launching { core: self, role: &role, around };
+            let mut queue = Launching { core: self, cx, role: &role, around };
             for (first, job) in urgent.iter().enumerate() {
                 (0..count)
                     .for_each(|at| pass.out_of_turn((first + at) % count, job.id(), &mut queue));
             }
             pass.run(&mut queue);
             self.note_obstacles(&pass.offers);
-            self.answer(pass.offers);
+            self.answer(cx, pass.offers);
         }
     }
 
@@ -156,12 +157,13 @@ impl Jobs {
 
     fn launch(
         &mut self,
+        cx: &mut Context,
         job: &Job,
         offer: &Offer,
         placement: &Placement,
         around: &Surroundings,
     ) -> Option<v1::TaskInfo> {
-        let (mut run, now) = (next_waiting(job)?.clone(), self.now.wall);
+        let (mut run, now) = (next_waiting(job)?.clone(), cx.wall);
         run.launches += 1;
         let attempt = Attempt {
             number: run.attempts.last().map_or(1, |it| it.number + 1),
@@ -197,7 +199,7 @@ impl Jobs {
         task::complete(&mut info, &job.definition, (&run, &attempt), around.keeper.as_ref());
         if attempt.is_attached || job.definition.spec().guest_of().is_some() {
             // Agents let only frameworks with this role onto the network.
-            self.join(&Role::from(copying::ROLE));
+            self.join(cx, &Role::from(copying::ROLE));
         }
         if run.started_at.is_none() {
             (run.started_at, run.deadline_seconds) =
@@ -205,7 +207,7 @@ impl Jobs {
         }
         run.attempts.push(attempt);
         run.attempts.drain(..run.attempts.len().saturating_sub(KEPT_ATTEMPTS));
-        self.put_run(job.id(), Run { phase: Phase::Launched, ..run });
+        self.put_run(cx, job.id(), Run { phase: Phase::Launched, ..run });
         self.change(job.id(), |it| it.obstacles.clear());
         self.update_turn(job.id());
         Some(info)
@@ -231,18 +233,21 @@ impl Jobs {
         }
     }
 
-    fn answer(&mut self, offers: Vec<OfferInMatching<v1::TaskInfo>>) {
+    fn answer(&mut self, cx: &mut Context, offers: Vec<OfferInMatching<v1::TaskInfo>>) {
         let (unused, used): (Vec<_>, Vec<_>) =
             offers.into_iter().partition(|it| it.launches.is_empty());
         for OfferInMatching { offer, launches: tasks, .. } in used {
             let refuse = if self.is_busy(&offer.role) { Duration::ZERO } else { REFUSE };
-            self.call(Call::Launch { offer: offer.id.clone(), tasks, refuse });
+            self.call(cx, Call::Launch { offer: offer.id.clone(), tasks, refuse });
         }
         if !unused.is_empty() {
-            self.call(Call::Decline {
-                offers: unused.iter().map(|it| it.offer.id.clone()).collect(),
-                refuse: REFUSE,
-            });
+            self.call(
+                cx,
+                Call::Decline {
+                    offers: unused.iter().map(|it| it.offer.id.clone()).collect(),
+                    refuse: REFUSE,
+                },
+            );
         }
     }
 }

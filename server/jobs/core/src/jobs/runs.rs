@@ -11,7 +11,7 @@ use super::Jobs;
 use crate::job::Tally;
 use crate::records::Record;
 use crate::request::MAX_ACTIVE;
-use crate::{Job, JobId, Outcome, Phase, Run, Trigger};
+use crate::{Context, Job, JobId, Outcome, Phase, Run, Trigger};
 
 /// How many ended runs of a job are kept.
 const KEPT: usize = 50;
@@ -22,6 +22,7 @@ impl Jobs {
     /// Numbers a run, which the caller then admits or ends. `None` if a schedule has made it before.
     pub(super) fn new_run(
         &mut self,
+        cx: &mut Context,
         job: &JobId,
         trigger: Trigger,
         due_at: Timestamp,
@@ -34,7 +35,7 @@ impl Jobs {
         if self.job(job)?.runs.values().any(|it| it.id == id) {
             return None;
         }
-        let number = self.book(job, |it| {
+        let number = self.book(cx, job, |it| {
             it.last_number += 1;
             it.last_number
         })?;
@@ -53,41 +54,41 @@ impl Jobs {
     }
 
     /// Makes a run that is due now.
-    pub(super) fn start_run(&mut self, id: &JobId, trigger: Trigger) {
+    pub(super) fn start_run(&mut self, cx: &mut Context, id: &JobId, trigger: Trigger) {
         let own = self.job(id).and_then(|it| it.definition.json.overlap).unwrap_or_default();
         // A deployment can neither do without its run, nor may it cut short that of another.
         let must_wait = matches!(trigger, Trigger::Deployment(_)) && own != Overlap::Allow;
-        if let Some(run) = self.new_run(id, trigger, self.now.wall) {
-            self.admit(id, run, if must_wait { Overlap::Queue } else { own });
+        if let Some(run) = self.new_run(cx, id, trigger, cx.wall) {
+            self.admit(cx, id, run, if must_wait { Overlap::Queue } else { own });
         }
     }
 
-    pub(super) fn admit(&mut self, id: &JobId, run: Run, overlap: Overlap) {
+    pub(super) fn admit(&mut self, cx: &mut Context, id: &JobId, run: Run, overlap: Overlap) {
         let others: Vec<_> = self.job(id).iter().flat_map(|it| it.active()).cloned().collect();
         let phase = match overlap {
-            _ if others.len() >= MAX_ACTIVE => return self.end_run(id, run, Outcome::Skipped),
+            _ if others.len() >= MAX_ACTIVE => return self.end_run(cx, id, run, Outcome::Skipped),
             _ if others.is_empty() => Phase::Waiting,
             Overlap::Allow => Phase::Waiting,
             Overlap::Skip => Phase::InDoubt,
             Overlap::Queue => Phase::Queued,
             Overlap::Replace => {
-                others.iter().for_each(|it| self.stop_run(id, it, Outcome::Stopped));
+                others.iter().for_each(|it| self.stop_run(cx, id, it, Outcome::Stopped));
                 Phase::Queued
             }
         };
-        self.put_run(id, Run { phase, ..run });
-        self.begin_round(id);
+        self.put_run(cx, id, Run { phase, ..run });
+        self.begin_round(cx, id);
     }
 
     /// Withdraws the last success of a job that has begun again, and that of every job that this alone will start.
-    fn begin_round(&mut self, first: &JobId) {
+    fn begin_round(&mut self, cx: &mut Context, first: &JobId) {
         let (mut open, mut round) = (vec![first.clone()], BTreeSet::new());
         while let Some(parent) = open.pop() {
             round.insert(parent.clone());
             for id in self.children.get(&parent).cloned().unwrap_or_default() {
                 let Some(child) = self.job(&id) else { continue };
                 if child.ledger.ready.contains(&parent) {
-                    self.book(&id, |it| it.ready.remove(&parent));
+                    self.book(cx, &id, |it| it.ready.remove(&parent));
                 }
                 if !child.definition.is_paused() && child.definition.after.is_subset(&round) {
                     open.push(id);
@@ -96,37 +97,39 @@ impl Jobs {
         }
     }
 
-    pub(super) fn put_run(&mut self, id: &JobId, run: Run) {
+    pub(super) fn put_run(&mut self, cx: &mut Context, id: &JobId, run: Run) {
         if let Some(job) = self.job(id).filter(|_| run.phase == Phase::Waiting) {
             self.want_offers(job.definition.spec().role());
         }
         let run = Arc::new(run);
-        self.watch(id, &run);
-        self.store(&Record::Run(id.clone(), Arc::clone(&run)));
+        self.watch(cx, id, &run);
+        self.store(cx, &Record::Run(id.clone(), Arc::clone(&run)));
         self.change(id, |job| job.runs.insert(run.number, run));
     }
 
     /// Has an active run end with `outcome`, once its task has.
-    pub(super) fn stop_run(&mut self, id: &JobId, run: &Run, outcome: Outcome) {
+    pub(super) fn stop_run(&mut self, cx: &mut Context, id: &JobId, run: &Run, outcome: Outcome) {
         match run.live_attempt() {
-            None => self.end_run(id, run.clone(), outcome),
+            None => self.end_run(cx, id, run.clone(), outcome),
             Some(_) if matches!(run.phase, Phase::Stopping(_)) => {}
             Some(attempt) => {
-                self.kill(&attempt.task, Some(&attempt.agent));
-                self.put_run(id, Run { phase: Phase::Stopping(outcome), ..run.clone() });
+                self.kill(cx, &attempt.task, Some(&attempt.agent));
+                self.put_run(cx, id, Run { phase: Phase::Stopping(outcome), ..run.clone() });
             }
         }
     }
 
-    pub(super) fn end_run(&mut self, id: &JobId, run: Run, outcome: Outcome) {
-        let now = self.now.wall;
+    pub(super) fn end_run(&mut self, cx: &mut Context, id: &JobId, run: Run, outcome: Outcome) {
+        let now = cx.wall;
         tracing::info!(job.id = %id, run.id, "run #{} of job `{id}` has ended: {outcome:?}", run.number);
-        self.put_run(id, Run { phase: Phase::Ended(outcome, now), ..run });
+        self.put_run(cx, id, Run { phase: Phase::Ended(outcome, now), ..run });
         let one_more = |it: Tally| Tally { count: it.count + 1, last_at: Some(now) };
         if outcome == Outcome::Succeeded {
-            self.book(id, |it| (it.successes, it.failures_in_a_row) = (one_more(it.successes), 0));
+            self.book(cx, id, |it| {
+                (it.successes, it.failures_in_a_row) = (one_more(it.successes), 0)
+            });
         } else if outcome.is_failure() {
-            self.book(id, |it| {
+            self.book(cx, id, |it| {
                 (it.failures, it.failures_in_a_row) =
                     (one_more(it.failures), it.failures_in_a_row + 1)
             });
@@ -135,11 +138,11 @@ impl Jobs {
         if outcome == Outcome::Succeeded
             || (is_soft && matches!(outcome, Outcome::Failed | Outcome::TimedOut))
         {
-            self.start_children(id);
+            self.start_children(cx, id);
         }
     }
 
-    fn start_children(&mut self, parent: &JobId) {
+    fn start_children(&mut self, cx: &mut Context, parent: &JobId) {
         for id in self.children.get(parent).cloned().unwrap_or_default() {
             let Some(child) = self.job(&id).filter(|it| !it.definition.is_paused()) else {
                 continue;
@@ -150,32 +153,32 @@ impl Jobs {
                 .iter()
                 .all(|it| it == parent || child.ledger.ready.contains(it))
             {
-                self.book(&id, |it| it.ready.clear());
-                self.start_run(&id, Trigger::Job(parent.clone()));
+                self.book(cx, &id, |it| it.ready.clear());
+                self.start_run(cx, &id, Trigger::Job(parent.clone()));
             } else {
-                self.book(&id, |it| it.ready.insert(parent.clone()));
+                self.book(cx, &id, |it| it.ready.insert(parent.clone()));
             }
         }
     }
 
     /// Lets the runs of a job move up.
-    pub(super) fn tend(&mut self, id: &JobId) {
+    pub(super) fn tend(&mut self, cx: &mut Context, id: &JobId) {
         for (place, run) in self.job(id).iter().flat_map(|it| it.active()).enumerate() {
             if place == 0 && matches!(run.phase, Phase::Queued | Phase::InDoubt) {
-                self.put_run(id, Run { phase: Phase::Waiting, ..Run::clone(run) });
+                self.put_run(cx, id, Run { phase: Phase::Waiting, ..Run::clone(run) });
             } else if run.phase == Phase::InDoubt && self.subscription.is_up_to_date {
-                self.end_run(id, Run::clone(run), Outcome::Skipped);
+                self.end_run(cx, id, Run::clone(run), Outcome::Skipped);
             }
         }
         self.update_turn(id);
-        self.job(id).iter().for_each(|job| self.forget_old_runs(job));
+        self.job(id).iter().for_each(|job| self.forget_old_runs(cx, job));
     }
 
-    fn forget_old_runs(&mut self, job: &Job) {
+    fn forget_old_runs(&mut self, cx: &mut Context, job: &Job) {
         let mut ended: Vec<_> = job.runs.values().filter_map(|it| Some((it.end()?, it))).collect();
         // A long run must not be forgotten as soon as it ends. Ends in the future come from a wrong clock.
         ended.sort_by_key(|((_, at), it)| {
-            Reverse((Some(*at).filter(|at| *at <= self.now.wall), it.number))
+            Reverse((Some(*at).filter(|at| *at <= cx.wall), it.number))
         });
         let (mut kept, mut skipped) = (0, 0);
         for ((outcome, _), run) in ended {
@@ -184,7 +187,7 @@ impl Jobs {
             if has_room || self.is_awaited(run) {
                 kept += 1;
             } else {
-                self.erase(&Record::Run(job.id().clone(), Arc::clone(run)));
+                self.erase(cx, &Record::Run(job.id().clone(), Arc::clone(run)));
                 self.change(job.id(), |it| it.runs.remove(&run.number));
             }
         }

@@ -7,7 +7,7 @@ use model::{AgentId, TaskId, TaskState};
 
 use super::Jobs;
 use crate::run::Period;
-use crate::{Attempt, End, JobId, Outcome, Phase, Run};
+use crate::{Attempt, Context, End, JobId, Outcome, Phase, Run};
 
 const MAX_MESSAGE_CHARS: usize = 1_000;
 
@@ -27,17 +27,17 @@ pub struct Update {
 
 impl Jobs {
     /// Takes an update. The host acknowledges it once the resulting writes have been committed.
-    pub fn updated(&mut self, update: &Update) {
+    pub fn updated(&mut self, cx: &mut Context, update: &Update) {
         let Update { task, state, .. } = update;
         let is_over = state.is_terminal() || *state == TaskState::Unknown;
         let is_unreachable = *state == TaskState::Unreachable;
         self.subscription.heard_of(task, is_over || is_unreachable);
-        self.explain_end(update);
+        self.explain_end(cx, update);
         let Some((job, run, attempt)) =
             self.state.attempt(task).filter(|(.., it)| it.end.is_none())
         else {
             if !is_over && !is_unreachable {
-                self.kill(task, update.agent.as_ref());
+                self.kill(cx, task, update.agent.as_ref());
             }
             return;
         };
@@ -47,21 +47,20 @@ impl Jobs {
             && !update.is_from_agent
             && !old.has_arrived;
         if is_void {
-            return self.void_attempt(&id, run);
+            return self.void_attempt(cx, &id, run);
         }
         if is_over {
-            return self.end_attempt(&id, run, *state, (&update.message, update.cause.clone()));
+            return self.end_attempt(cx, &id, run, *state, (&update.message, update.cause.clone()));
         }
         if is_unreachable {
             // If the task has never arrived, the agent's return is not reported.
-            self.confirm(&old);
+            self.confirm(cx, &old);
         }
         let new = Attempt {
             has_arrived: old.has_arrived
                 || !matches!(state, TaskState::Staging | TaskState::Unreachable),
             has_started: old.has_started || *state == TaskState::Running,
-            unreachable_since: is_unreachable
-                .then(|| old.unreachable_since.unwrap_or(self.now.wall)),
+            unreachable_since: is_unreachable.then(|| old.unreachable_since.unwrap_or(cx.wall)),
             addresses: if update.addresses.is_empty() { &old.addresses } else { &update.addresses }
                 .clone(),
             ..old.clone()
@@ -69,12 +68,12 @@ impl Jobs {
         if new != old {
             run.attempts.pop();
             run.attempts.push(new);
-            self.put_run(&id, run);
+            self.put_run(cx, &id, run);
         }
     }
 
     /// The master's answer to a reconciliation may overtake the agent's update, which alone says why the task has ended.
-    fn explain_end(&mut self, update: &Update) {
+    fn explain_end(&mut self, cx: &mut Context, update: &Update) {
         let Some((job, run, _)) = self
             .state
             .attempt(&update.task)
@@ -91,32 +90,32 @@ impl Jobs {
         if let Some(end) = end.filter(|it| it.state == update.state.name()) {
             end.message = update.message.chars().take(MAX_MESSAGE_CHARS).collect();
             end.cause.clone_from(&update.cause);
-            self.put_run(&id, run);
+            self.put_run(cx, &id, run);
         }
     }
 
-    fn void_attempt(&mut self, id: &JobId, mut run: Run) {
+    fn void_attempt(&mut self, cx: &mut Context, id: &JobId, mut run: Run) {
         run.attempts.pop();
         run.started_at = run.started_at.filter(|_| !run.attempts.is_empty());
         // Without a start, the deadline has not begun.
         if let Phase::Stopping(outcome) = run.phase
             && (outcome != Outcome::TimedOut || run.started_at.is_some())
         {
-            self.end_run(id, run, outcome);
+            self.end_run(cx, id, run, outcome);
         } else {
-            self.put_run(id, Run { phase: Phase::Waiting, ..run });
+            self.put_run(cx, id, Run { phase: Phase::Waiting, ..run });
         }
     }
 
     pub(super) fn end_attempt(
         &mut self,
+        cx: &mut Context,
         id: &JobId,
         mut run: Run,
         state: TaskState,
         (message, cause): (&str, Option<EndCause>),
     ) {
-        let (Some(job), Some(attempt), now) =
-            (self.job(id), run.attempts.last_mut(), self.now.wall)
+        let (Some(job), Some(attempt), now) = (self.job(id), run.attempts.last_mut(), cx.wall)
         else {
             return;
         };
@@ -124,11 +123,14 @@ impl Jobs {
         attempt.end = Some(End { at: now, state: state.name().to_owned(), message, cause });
         let delay = job.definition.retry_delay(attempt.number);
         match (run.phase, delay.filter(|_| !self.is_abandoned(&run))) {
-            _ if state == TaskState::Finished => self.end_run(id, run, Outcome::Succeeded),
-            (Phase::Stopping(outcome), _) => self.end_run(id, run, outcome),
-            (_, Some(seconds)) => self
-                .put_run(id, Run { phase: Phase::Resting(Period { since: now, seconds }), ..run }),
-            (_, None) => self.end_run(id, run, Outcome::Failed),
+            _ if state == TaskState::Finished => self.end_run(cx, id, run, Outcome::Succeeded),
+            (Phase::Stopping(outcome), _) => self.end_run(cx, id, run, outcome),
+            (_, Some(seconds)) => self.put_run(
+                cx,
+                id,
+                Run { phase: Phase::Resting(Period { since: now, seconds }), ..run },
+            ),
+            (_, None) => self.end_run(cx, id, run, Outcome::Failed),
         }
     }
 }

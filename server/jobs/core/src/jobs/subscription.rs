@@ -7,7 +7,7 @@ use model::{AgentId, FrameworkId, Role, TaskId, TaskState};
 
 use super::{Jobs, Timer};
 use crate::records::Record;
-use crate::{Attempt, Call, Phase, Run};
+use crate::{Attempt, Call, Context, Phase, Run};
 
 /// The master does not answer for a task until its agent is back, so the question is repeated, less and less often.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
@@ -46,30 +46,31 @@ impl Subscription {
 
 impl Jobs {
     /// The master has accepted a subscription to `role`.
-    pub fn subscribed(&mut self, framework: &FrameworkId, role: Role) {
+    pub fn subscribed(&mut self, cx: &mut Context, framework: &FrameworkId, role: Role) {
         if self.state.framework.replace(framework.clone()).as_ref() != Some(framework) {
-            self.store(&Record::Framework { id: framework.clone() });
+            self.store(cx, &Record::Framework { id: framework.clone() });
         }
         let (roles, grown) = ([(role, false)].into(), self.turns.keys().cloned().collect());
         self.subscription = Subscription { roles, grown, ..Subscription::default() };
-        self.reconcile(CATCHING_UP);
+        self.reconcile(cx, CATCHING_UP);
     }
 
     /// The subscription has ended. The next one finds out what is still to be killed.
-    pub fn disconnected(&mut self) {
+    pub fn disconnected(&mut self, cx: &mut Context) {
         self.subscription = Subscription::default();
-        self.timers.disarm(&Timer::Reconcile);
+        cx.timers.disarm(&Timer::Reconcile);
     }
 
     /// The master has removed the framework, and with it all tasks.
-    pub fn removed(&mut self) {
-        self.disconnected();
+    pub fn removed(&mut self, cx: &mut Context) {
+        self.disconnected(cx);
         if let Some(framework) = self.state.framework.take() {
-            self.erase(&Record::Framework { id: framework });
+            self.erase(cx, &Record::Framework { id: framework });
         }
         for (id, job) in self.state.jobs.clone() {
             for run in job.active().filter(|it| it.live_attempt().is_some()) {
                 self.end_attempt(
+                    cx,
                     &id,
                     Run::clone(run),
                     TaskState::Killed,
@@ -79,56 +80,56 @@ impl Jobs {
         }
     }
 
-    pub(super) fn reconcile_again(&mut self) {
+    pub(super) fn reconcile_again(&mut self, cx: &mut Context) {
         if !std::mem::replace(&mut self.subscription.is_up_to_date, true) {
             self.touched.extend(self.state.jobs.keys().cloned());
         }
-        self.reconcile(RECONCILE_INTERVAL);
+        self.reconcile(cx, RECONCILE_INTERVAL);
     }
 
-    fn reconcile(&mut self, again_after: Duration) {
+    fn reconcile(&mut self, cx: &mut Context, again_after: Duration) {
         for run in self.state.jobs.clone().values().flat_map(|it| it.active()) {
             let Some(attempt) = run.live_attempt() else { continue };
-            self.confirm(attempt);
+            self.confirm(cx, attempt);
             if matches!(run.phase, Phase::Stopping(_)) {
-                self.kill(&attempt.task, Some(&attempt.agent));
+                self.kill(cx, &attempt.task, Some(&attempt.agent));
             }
         }
         self.subscription.pause = FIRST_PAUSE;
-        self.confirm_tasks();
-        self.call(Call::Reconcile(Vec::new()));
-        self.timers.arm(self.now.instant + again_after, Timer::Reconcile);
+        self.confirm_tasks(cx);
+        self.call(cx, Call::Reconcile(Vec::new()));
+        cx.timers.arm(cx.now + again_after, Timer::Reconcile);
     }
 
     /// Asks for the state of a task before long.
-    pub(super) fn confirm(&mut self, attempt: &Attempt) {
+    pub(super) fn confirm(&mut self, cx: &mut Context, attempt: &Attempt) {
         self.subscription.unconfirmed.insert(attempt.task.clone(), Some(attempt.agent.clone()));
-        self.timers.arm_by(self.now.instant + LONGEST_PAUSE, Timer::Confirm);
+        cx.timers.arm_by(cx.now + LONGEST_PAUSE, Timer::Confirm);
     }
 
-    pub(super) fn confirm_tasks(&mut self) {
+    pub(super) fn confirm_tasks(&mut self, cx: &mut Context) {
         let pause = self.subscription.pause;
         self.subscription.pause = (pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
         for tasks in
             Vec::from_iter(self.subscription.unconfirmed.clone()).chunks(MAX_TASKS_PER_CALL)
         {
-            self.call(Call::Reconcile(tasks.to_vec()));
-            self.timers.arm(self.now.instant + pause.max(FIRST_PAUSE), Timer::Confirm);
+            self.call(cx, Call::Reconcile(tasks.to_vec()));
+            cx.timers.arm(cx.now + pause.max(FIRST_PAUSE), Timer::Confirm);
         }
     }
 
-    pub(super) fn kill(&mut self, task: &TaskId, agent: Option<&AgentId>) {
+    pub(super) fn kill(&mut self, cx: &mut Context, task: &TaskId, agent: Option<&AgentId>) {
         if self.subscription.is_connected()
             && self.subscription.kills.insert(task.clone(), agent.cloned()).is_none()
         {
-            self.call(Call::Kill { task: task.clone(), agent: agent.cloned() });
-            self.timers.arm_by(self.now.instant + LONGEST_PAUSE, Timer::Kills);
+            self.call(cx, Call::Kill { task: task.clone(), agent: agent.cloned() });
+            cx.timers.arm_by(cx.now + LONGEST_PAUSE, Timer::Kills);
         }
     }
 
-    pub(super) fn send_kills(&mut self) {
+    pub(super) fn send_kills(&mut self, cx: &mut Context) {
         for (task, agent) in std::mem::take(&mut self.subscription.kills) {
-            self.kill(&task, agent.as_ref());
+            self.kill(cx, &task, agent.as_ref());
         }
     }
 
@@ -137,22 +138,22 @@ impl Jobs {
     }
 
     /// Subscribes to one more role, without its offers. One at a time, so that a refusal tells which is not allowed.
-    pub(super) fn join(&mut self, role: &Role) {
+    pub(super) fn join(&mut self, cx: &mut Context, role: &Role) {
         if !self.subscription.roles.contains_key(role) {
             self.subscription.roles.insert(role.clone(), true);
-            self.call(Call::SetRoles(Vec::from_iter(self.subscription.roles.clone())));
+            self.call(cx, Call::SetRoles(Vec::from_iter(self.subscription.roles.clone())));
         }
     }
 
-    pub(super) fn ask_for_offers(&mut self) {
+    pub(super) fn ask_for_offers(&mut self, cx: &mut Context) {
         if !self.subscription.is_connected() {
             return;
         }
         for role in std::mem::take(&mut self.subscription.grown) {
             if self.is_busy(&role) {
-                self.join(&role);
+                self.join(cx, &role);
                 self.subscription.roles.insert(role.clone(), false);
-                self.call(Call::Revive(role));
+                self.call(cx, Call::Revive(role));
             }
         }
         let idle = self
@@ -162,7 +163,7 @@ impl Jobs {
             .filter(|(role, is_suppressed)| !**is_suppressed && !self.is_busy(role));
         for role in Vec::from_iter(idle.map(|(role, _)| role.clone())) {
             self.subscription.roles.insert(role.clone(), true);
-            self.call(Call::Suppress(role));
+            self.call(cx, Call::Suppress(role));
         }
     }
 }

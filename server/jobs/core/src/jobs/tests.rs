@@ -8,9 +8,10 @@ mod schedules;
 use std::time::Duration;
 
 use matching::offer::Offer;
-use model::{RecordWrite, Resources, TaskId, TaskState};
+use model::{Instant, RecordWrite, Resources, TaskId, TaskState};
 use proto::mesos::v1;
 use run_spec::InvalidDefinition;
+use runtime::{Effect, Hosted, Now};
 use serde_json::{Value, json};
 use wire::jobs::State;
 
@@ -20,7 +21,7 @@ use crate::{Defaults, Definition, Expected, Refusal, Request, render};
 
 /// A core with its records and its calls. It begins at 2027-01-01T00:00:20Z.
 pub(crate) struct World {
-    core: Jobs,
+    core: Hosted<Jobs>,
     pub(crate) now: Now,
     records: BTreeMap<String, RecordWrite>,
     calls: Vec<Call>,
@@ -47,7 +48,7 @@ impl World {
         let now =
             Now { instant: Instant::ZERO, wall: Timestamp::parse("2027-01-01T00:00:00Z").unwrap() };
         let mut world = Self {
-            core: Jobs::new(Snapshot::default(), 1, now),
+            core: Hosted::new(Jobs::new(1)),
             now,
             records: BTreeMap::new(),
             calls: Vec::new(),
@@ -58,21 +59,26 @@ impl World {
         world
     }
 
-    fn act<T>(&mut self, act: impl FnOnce(&mut Jobs) -> T) -> T {
-        self.core.advance(self.now);
-        let result = act(&mut self.core);
-        for effect in self.core.settle() {
-            match effect {
-                Effect::Persist(write) => drop(self.records.insert(write.path.clone(), write)),
-                Effect::Call(call) => self.calls.push(call),
-                Effect::Changed(_) => {}
+    fn act<T>(&mut self, act: impl FnOnce(&mut Jobs, &mut Context) -> T) -> T {
+        self.core.set_clock(self.now, true);
+        let (result, effects) = self.core.run(|core, cx| {
+            core.tick(cx);
+            let result = act(core, cx);
+            core.settle(cx);
+            result
+        });
+        for effect in effects {
+            if let Effect::Persist(write) = effect {
+                self.records.insert(write.path.clone(), write);
+            } else if let Effect::Emit(Event::Call(call)) = effect {
+                self.calls.push(call);
             }
         }
         result
     }
 
     fn ask(&mut self, request: Request) -> Result<(), Refusal> {
-        self.act(|it| it.request(request)).map(drop)
+        self.act(|core, cx| core.request(cx, request)).map(drop)
     }
 
     fn put(&mut self, job: Value) -> Result<(), Refusal> {
@@ -102,7 +108,7 @@ impl World {
             self.now.instant = self.now.instant + Duration::from_secs(1);
             self.set_clock(1);
             if self.core.next_timer().is_some_and(|it| it <= self.now.instant) {
-                self.act(|_| ());
+                self.act(|_, _| ());
             }
         }
     }
@@ -111,9 +117,10 @@ impl World {
         let mut state = Snapshot::default();
         self.records.values().flat_map(|it| &it.value).for_each(|it| state.load(it).unwrap());
         self.set_clock(seconds);
-        self.core = Jobs::new(state, self.records.len() as u128, self.now);
+        self.core = Hosted::new(Jobs::new(self.records.len() as u128));
+        self.act(|core, cx| core.restore(cx, state));
         self.calls.clear();
-        self.act(|it| it.subscribed(&"F".into(), Role::any()));
+        self.act(|core, cx| core.subscribed(cx, &"F".into(), Role::any()));
     }
 
     /// Offers so many CPUs, unless offers are suppressed.
@@ -136,7 +143,7 @@ impl World {
             role: Role::any(),
             unavailability: None,
         };
-        self.act(|it| it.offered(vec![offer], &Surroundings::default()));
+        self.act(|core, cx| core.offered(cx, vec![offer], &Surroundings::default()));
         if let Call::Launch { tasks, .. } = &self.calls[before] {
             tasks.clone()
         } else {
@@ -173,7 +180,7 @@ impl World {
             addresses: Vec::new(),
             is_from_agent,
         };
-        self.act(|it| it.updated(&update));
+        self.act(|core, cx| core.updated(cx, &update));
     }
 
     fn kills(&self, killed: &TaskId) -> usize {

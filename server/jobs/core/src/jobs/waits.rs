@@ -5,7 +5,7 @@ use model::cause::EndCause;
 
 use super::{Jobs, Timer};
 use crate::run::Period;
-use crate::{JobId, Outcome, Phase, Run, Trigger};
+use crate::{Context, JobId, Outcome, Phase, Run, Trigger};
 
 /// How long an agent may be out of reach. Its task may well be running, and a retry would run beside it.
 const UNREACHABLE_SECONDS: u32 = 300;
@@ -16,7 +16,7 @@ const ONE_OFF_KEPT_SECONDS: u32 = 10;
 
 /// What a run can wait for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Wait {
+pub enum Wait {
     StartingDeadline,
     Deadline,
     Retry,
@@ -62,41 +62,39 @@ impl Wait {
 
 impl Jobs {
     /// Makes the timers of a run match its state.
-    pub(super) fn watch(&mut self, job: &JobId, run: &Run) {
+    pub(super) fn watch(&mut self, cx: &mut Context, job: &JobId, run: &Run) {
         let is_one_off = self.job(job).is_some_and(|it| it.definition.is_one_off());
         for wait in Wait::ALL {
             let timer = Timer::Run(job.clone(), run.number, wait);
             match wait.of(run, is_one_off) {
-                None => self.timers.disarm(&timer),
-                Some(_) if self.timers.contains(&timer) => {}
-                Some(period) => {
-                    self.timers.arm(self.now.instant + period.left(self.now.wall), timer)
-                }
+                None => cx.timers.disarm(&timer),
+                Some(_) if cx.timers.contains(&timer) => {}
+                Some(period) => cx.timers.arm(cx.now + period.left(cx.wall), timer),
             }
         }
     }
 
-    pub(super) fn unwatch(&mut self, job: &JobId, number: u64) {
+    pub(super) fn unwatch(&mut self, cx: &mut Context, job: &JobId, number: u64) {
         Wait::ALL
             .into_iter()
-            .for_each(|wait| self.timers.disarm(&Timer::Run(job.clone(), number, wait)));
+            .for_each(|wait| cx.timers.disarm(&Timer::Run(job.clone(), number, wait)));
     }
 
-    pub(super) fn end_wait(&mut self, id: &JobId, number: u64, wait: Wait) {
+    pub(super) fn end_wait(&mut self, cx: &mut Context, id: &JobId, number: u64, wait: Wait) {
         let Some(run) = self.job(id).and_then(|it| Some(Run::clone(it.runs.get(&number)?))) else {
             return;
         };
         match wait {
             Wait::StartingDeadline if run.phase == Phase::InDoubt => {
-                self.end_run(id, run, Outcome::Skipped)
+                self.end_run(cx, id, run, Outcome::Skipped)
             }
-            Wait::StartingDeadline => self.end_run(id, run, Outcome::Missed),
-            Wait::Deadline => self.stop_run(id, &run, Outcome::TimedOut),
-            Wait::Removal => self.remove(id),
-            Wait::Retry => self.put_run(id, Run { phase: Phase::Waiting, ..run }),
+            Wait::StartingDeadline => self.end_run(cx, id, run, Outcome::Missed),
+            Wait::Deadline => self.stop_run(cx, id, &run, Outcome::TimedOut),
+            Wait::Removal => self.remove(cx, id),
+            Wait::Retry => self.put_run(cx, id, Run { phase: Phase::Waiting, ..run }),
             Wait::Agent | Wait::Kill => {
                 let why = ("The agent cannot be reached", Some(EndCause::MachineLost));
-                self.end_attempt(id, run, TaskState::Unreachable, why)
+                self.end_attempt(cx, id, run, TaskState::Unreachable, why)
             }
         }
     }

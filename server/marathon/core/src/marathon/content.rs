@@ -1,94 +1,43 @@
-//! Runs the core of the content store, so that its writes are committed with ours, and frees apps from the machines of
-//! folders that they have never written to.
+//! Tells the content store what apps need, and the volumes what the store's agents have found in their folders.
+//!
+//! A volume that an image or a folder has filled, and that nobody has written to since, is called unwritten. It can be made
+//! anew on any agent, so it keeps no app on a machine that is lost or drained.
 
 use std::collections::BTreeSet;
 
-use content_core::{Change, Content, Effect, Member, Needs};
-use model::content::Digest;
-use model::content::messages::Report;
-
-use model::copying::ROLE;
+use content_core::{Change, Member};
+use model::content::messages::{Report, Seeded};
 use model::lacks::Lack;
-use model::{AgentId, AppId, Role};
-use volumes_core::User;
+use model::{AgentId, AppId};
+use volumes_core::{User, role_within};
 
 use super::Marathon;
-use crate::effect::{Call, Refusal};
 use crate::roster::Agent;
 use crate::run_spec::RunSpec;
-use crate::snapshot::Snapshot;
 
-struct Definitions<'a> {
-    state: &'a Snapshot,
-    is_hearing: bool,
-}
-
-impl Needs for Definitions<'_> {
-    fn roots(&self) -> BTreeSet<Digest> {
-        self.state.stored_specs().flat_map(RunSpec::roots).map(|it| it.digest).collect()
-    }
-
-    fn is_hearing(&self) -> bool {
-        self.is_hearing
-    }
-}
-
-/// The listed agents as the store sees them.
+/// The listed agents as the store sees them. One that has yet to be upgraded has no store.
 pub(super) fn members(agents: &[(AgentId, Option<Agent>)]) -> Vec<(AgentId, Option<Member>)> {
-    let member = |it: &Agent| {
-        (!Lack::Upgrade.is_in(&it.attributes))
-            .then(|| Member { host: it.host.clone(), is_deactivated: it.is_deactivated })
+    let member = |agent: &Agent| {
+        let Agent { host, is_deactivated, attributes, .. } = agent;
+        (!Lack::Upgrade.is_in(attributes))
+            .then(|| Member { host: host.clone(), is_deactivated: *is_deactivated })
     };
-    agents.iter().map(|(id, it)| (id.clone(), it.as_ref().and_then(member))).collect()
+    agents.iter().map(|(id, agent)| (id.clone(), agent.as_ref().and_then(member))).collect()
 }
 
 impl Marathon {
-    /// Gives the store a command, and carries out the effects.
-    pub(super) fn with_content<T>(
-        &mut self,
-        command: impl FnOnce(&mut Content, &dyn Needs) -> T,
-    ) -> T {
-        self.content.advance(self.clocks());
-        let needs = Definitions { state: &self.state, is_hearing: self.volumes.is_resyncing() };
-        let answer = command(&mut self.content, &needs);
-        let effects = self.content.settle();
-        self.state.content = self.content.snapshot().clone();
-        effects.into_iter().for_each(|it| self.act_for_content(it));
-        answer
-    }
-
-    fn act_for_content(&mut self, effect: Effect) {
-        match effect {
-            Effect::Persist(write) => self.persist(write),
-            Effect::JoinRole => self.join(&Role::from(ROLE)),
-            Effect::Tell(agent, request) => self.call(Call::Content { agent, request }),
-            Effect::CopiesReported => self.adopt_copies(),
-            Effect::Seeded(agent, all) => {
-                self.note_writes(&agent, &all);
-                // An upgrade may have to stop the old instance first after all.
-                let users = self.volumes.users_at(&agent);
-                users
-                    .iter()
-                    .filter(|it| self.state.locks.contains_key(*it))
-                    .for_each(|it| self.pending.touch(it));
-            }
-            Effect::ReviewTies(agent) => self.review_ties(&agent),
-            Effect::Surveyed(agent) => self.loosen_ties_at(&agent),
-        }
-    }
-
-    pub(super) fn store_reported(&mut self, agent: &AgentId, mut report: Report) {
+    pub(super) fn content_reported(&mut self, agent: &AgentId, mut report: Report) {
         self.volumes.drop_outdated(agent, &mut report.volumes, self.content.is_surveying(agent));
-        self.with_content(|it, _| it.reported(agent, report));
+        self.with_content(|content, cx, _| content.reported(cx, agent, report));
     }
 
-    pub(super) fn change_content(&mut self, change: Change) -> Result<(), Refusal> {
+    pub(super) fn change_content(&mut self, change: Change) -> Result<(), content_core::Refusal> {
         if let Change::Remove { root, name } = &change
             && let Some(user) = self.state.user_of_image(name, *root)
         {
-            return Err(content_core::Refusal::InUse(name.clone(), user.clone()).into());
+            return Err(content_core::Refusal::InUse(name.clone(), user.clone()));
         }
-        Ok(self.with_content(|content, needs| content.change(change, needs))?)
+        self.with_content(|content, cx, needs| content.change(cx, change, needs))
     }
 
     pub(super) fn list_stores(
@@ -96,101 +45,127 @@ impl Marathon {
         members: Vec<(AgentId, Option<Member>)>,
         is_complete: bool,
     ) {
-        let lost =
-            members.iter().filter(|(id, it)| it.is_none() && self.state.content.has_unwritten(id));
-        let lost = Vec::from_iter(lost.map(|(id, _)| id.clone()));
-        self.with_content(|it, _| it.agents_listed(members, is_complete));
-        lost.iter().for_each(|it| self.review_ties(it));
+        let lost = members.iter().filter(|(_, member)| member.is_none()).map(|(id, _)| id);
+        let lost = Vec::from_iter(lost.filter(|id| self.state.content.has_unwritten(id)).cloned());
+        self.with_content(|content, cx, _| content.agents_listed(cx, members, is_complete));
+        lost.iter().for_each(|agent| self.review_unwritten(agent));
     }
 
     /// Notes that the definition or the instances of an app or a job may have changed.
     pub(super) fn review_content_of(&mut self, id: &AppId) {
         let Some(spec) = self.state.present_spec(id) else { return };
-        let (roots, has_copies) =
-            (Vec::from_iter(spec.roots().map(|it| it.digest)), spec.has_own_copies());
-        if has_copies || !roots.is_empty() {
-            self.with_content(|content, _| {
-                content.wake();
-                roots.into_iter().for_each(|it| content.need(it));
+        let roots = Vec::from_iter(spec.roots().map(|root| root.digest));
+        if spec.has_own_copies() || !roots.is_empty() {
+            self.with_content(|content, cx, _| {
+                content.wake(cx);
+                roots.into_iter().for_each(|root| content.need(cx, root));
             });
         }
     }
 
-    /// A program may have written to a folder of `agent` since its last report.
+    /// Has `agent` look at its unwritten volumes again, since a program may have written to one.
     pub(super) fn ask_for_writes(&mut self, agent: &AgentId) {
         if self.state.content.has_unwritten(agent) {
-            self.with_content(|content, _| content.survey(agent));
+            self.with_content(|content, cx, _| content.survey(cx, agent));
         }
     }
 
     /// The last report may be older than the last write of a destroyed app, and the next deploy decides by it what has data.
     /// So where a task has ended, the volumes count as written until the agent has looked again.
     pub(super) fn review_last_writes(&mut self, app: &AppId, now: &User) {
-        let before = self.state.volumes.users.get(app).into_iter().flat_map(|it| &it.tasks);
+        let before = self.state.volumes.users.get(app).into_iter().flat_map(|user| &user.tasks);
         let mut left = BTreeSet::from_iter(before.map(|(agent, _)| agent.clone()));
         for (agent, _) in &now.tasks {
             left.remove(agent);
         }
-        left.retain(|it| {
-            self.state.content.has_unwritten(it) && self.state.content.agents.contains_key(it)
-        });
+        let content = &self.state.content;
+        left.retain(|agent| content.has_unwritten(agent) && content.agents.contains_key(agent));
         for agent in &left {
-            self.with_content(|content, _| {
-                content.forget_unwritten(agent);
-                content.survey(agent);
+            self.with_content(|content, cx, _| {
+                content.forget_unwritten(cx, agent);
+                content.survey(cx, agent);
             });
         }
     }
 
-    fn loosen_ties_at(&mut self, agent: &AgentId) {
-        self.volumes.users_at(agent).iter().for_each(|it| self.loosen_tie(it));
-    }
-
-    fn review_ties(&mut self, agent: &AgentId) {
-        self.loosen_ties_at(agent);
-        if self.volumes.has_given_up(agent) {
-            // Only a report from after the end of the last task counts.
-            self.with_content(|it, _| it.survey(agent));
-        } else if !self.volumes.has_sets_on(agent) {
-            self.with_content(|it, _| it.forget_unwritten(agent));
+    /// `agent` has said which of its volumes have writes.
+    pub(super) fn note_writes(&mut self, agent: &AgentId, reported: &[Seeded]) {
+        self.with_volumes(|volumes, cx| volumes.note_writes(cx, agent, reported));
+        let may_run_here = |spec: &RunSpec| self.view().may_run_on(spec, agent);
+        for set in self.volumes.needless_sets(agent, reported, may_run_here) {
+            self.with_volumes(|volumes, cx| volumes.delete_needless(cx, &set));
+        }
+        // An upgrade may have to stop the old instance first after all.
+        for user in self.volumes.users_at(agent) {
+            if self.state.locks.contains_key(&user) {
+                self.touch(&user);
+            }
         }
     }
 
-    /// Whether `agent` takes new tasks, and is of the right kind for `spec`.
-    pub(super) fn may_run_on(&self, spec: &RunSpec, agent: &AgentId) -> bool {
-        self.state.roster.agents.get(agent).is_some_and(|it| {
-            let window =
-                it.unavailability.and_then(|it| it.avoided(self.settings.maintenance_lead));
-            !(it.is_deactivated
-                || self.vacating.includes(agent)
-                || window.is_some_and(|it| it.contains(&self.wall())))
-                && self.state.content.agents.contains_key(agent)
-                && self.state.volumes.tied_host(spec.id()).is_none_or(|host| host == &*it.host)
-                && matching::belongs_on(spec, &it.host, &it.attributes)
-        })
+    /// Checks whether the unwritten volumes of `agent` are still needed there.
+    pub(super) fn review_unwritten(&mut self, agent: &AgentId) {
+        self.free_users_at(agent);
+        if self.volumes.has_given_up(agent) {
+            // Only a report from after the end of the last task counts.
+            self.with_content(|content, cx, _| content.survey(cx, agent));
+        } else if !self.volumes.has_sets_on(agent) {
+            self.with_content(|content, cx, _| content.forget_unwritten(cx, agent));
+        }
     }
 
-    /// Has the volumes of `user` made anew elsewhere, if they have no writes and their agent is lost or being vacated.
-    pub(super) fn loosen_tie(&mut self, user: &AppId) {
-        let (content, volumes) = (&self.state.content, &self.state.volumes);
-        let is_candidate =
-            |spec| volumes.sets_named_in(spec).iter().any(|it| content.has_unwritten(&it.agent));
-        if !(content.is_awake
-            && self.state.roster.is_complete
-            && self.state.present_spec(user).is_some_and(is_candidate))
-        {
+    pub(super) fn free_users_at(&mut self, agent: &AgentId) {
+        self.volumes.users_at(agent).iter().for_each(|user| self.free_user(user));
+    }
+
+    /// Has the volumes of `user` made anew elsewhere, if they are unwritten and their agent is lost or being vacated.
+    pub(super) fn free_user(&mut self, user: &AppId) {
+        let (content, view) = (&self.state.content, self.view());
+        let has_unwritten = |spec| {
+            let sets = self.state.volumes.sets_named_in(spec);
+            sets.iter().any(|set| content.has_unwritten(&set.agent))
+        };
+        let knows_agents = content.is_awake && self.state.roster.is_complete;
+        if !(knows_agents && self.state.present_spec(user).is_some_and(has_unwritten)) {
             return;
         }
         let has_room = |home: &AgentId, specs: &[&RunSpec]| {
-            let mut others = content.agents.keys().filter(|it| *it != home);
-            others.any(|agent| specs.iter().all(|it| self.may_run_on(it, agent)))
+            let mut others = content.agents.keys().filter(|agent| *agent != home);
+            others.any(|agent| specs.iter().all(|spec| view.may_run_on(spec, agent)))
         };
         let sets = self.volumes.dispensable_sets(
             user,
-            |agent, id| content.is_unwritten(agent, id),
+            |agent, volume| content.is_unwritten(agent, volume),
             |agent| !self.content.is_surveying(agent),
             has_room,
         );
-        sets.iter().for_each(|set| self.with_volumes(|it| it.give_up(set)));
+        for set in &sets {
+            self.with_volumes(|volumes, cx| volumes.give_up(cx, set));
+        }
+    }
+
+    /// Compat: makes volumes of the folders that instances have had since before 0.33.0, as agents report them.
+    pub(super) fn adopt_copies(&mut self) {
+        let content = self.state.content.clone();
+        for (app, reports) in content.copies.iter().filter(|_| !content.is_calling) {
+            // An agent that cannot tell yet may have a newer slot with the number of an idle one.
+            let is_complete = reports.values().all(|report| !report.slots.is_empty());
+            let mut slots = Vec::new();
+            for (agent, report) in reports {
+                let Some(agent) = content.agents.get(agent) else { continue };
+                let usable = report.slots.iter().filter(|slot| is_complete || slot.task.is_some());
+                slots.extend(usable.map(|slot| (&*agent.host, slot)));
+            }
+            let role = role_within(&self.state.tree.default_role(app));
+            let held = self.view().with_tasks(app).filter_map(|it| it.number()).collect();
+            let numbers =
+                self.with_volumes(|volumes, cx| volumes.adopt_slots(cx, app, &role, slots, &held));
+            self.with_apps(|apps| apps.placement().give_numbers(app, &numbers));
+        }
+        for (app, user) in &self.state.volumes.users.clone() {
+            if user.replicas.awaits_adoption || content.copies.contains_key(app) {
+                self.touch(app);
+            }
+        }
     }
 }

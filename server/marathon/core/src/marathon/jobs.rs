@@ -1,83 +1,66 @@
-//! Runs the core of jobs, so that its writes are committed with ours and neither acts on an outdated view of the other.
+//! Passes requests and the master's events to the jobs, with what they need to know of apps and volumes.
 
-use std::collections::BTreeSet;
-
-use jobs_core::{JobId, Jobs, Request, Surroundings, Update};
+use jobs_core::{Batch, Jobs, Request, Surroundings, Update};
 use model::v1::operations::launch;
-use model::{RequestId, Timestamp};
+use model::{AppId, RecordWrite};
 
 use super::Marathon;
 use crate::command::{Command, StatusUpdate};
-use crate::effect::{Call, Effect, Reply};
+use crate::effect::{Call, Effect, Refusal, Reply};
+use crate::offer::Offer;
 
 impl Marathon {
-    /// Runs after the deployments have been restored. The changes in `unapplied` may not have reached the jobs.
-    pub(super) fn restore_jobs(
-        &mut self,
-        stored: jobs_core::Snapshot,
-        unapplied: BTreeSet<Timestamp>,
-        seed: u128,
-    ) {
-        self.jobs = Jobs::new(stored, seed, self.clocks());
-        self.state.jobs = self.jobs.snapshot().clone();
-        self.state.jobs.jobs.clone().keys().for_each(|id| self.copy_dependencies(id));
-        self.state.jobs.jobs.clone().keys().for_each(|id| self.review_mounts(id));
-        self.redo_projects(unapplied);
-        self.state.deployments.clone().keys().for_each(|id| self.review_gate(id));
-    }
-
-    pub(super) fn change_job(&mut self, request: RequestId, change: Request) {
+    pub(super) fn change_job(&mut self, change: Request) -> Result<Reply, Refusal> {
         self.settle_jobs();
-        let outcome = self
-            .state
-            .check_job(&change, self.wall())
-            .and_then(|()| self.state.check_content_of_job(&change))
-            .and_then(|()| Ok(self.jobs.request(change)?));
-        self.reply(request, outcome.map_or_else(Reply::Refused, Reply::Job));
+        self.state.check_job(&change, self.wall())?;
+        self.state.check_content_of_job(&change)?;
+        Ok(Reply::Job(self.with_jobs(|jobs, cx| jobs.request(cx, change))?))
     }
 
+    /// Stores the jobs of a project's change, and then `receipt`.
+    pub(super) fn impose_jobs(&mut self, batch: &Batch, receipt: RecordWrite) {
+        self.with_jobs(|jobs, cx| jobs.impose(cx, batch, receipt));
+        for job in batch.keys() {
+            self.state.copy_dependencies(job);
+            self.review_volume_user(job);
+        }
+    }
+
+    /// Has the jobs do what follows from their changes. Returns whether that was anything.
+    pub(super) fn settle_jobs(&mut self) -> bool {
+        self.with_jobs(|jobs, cx| {
+            jobs.settle(cx);
+            cx.effect_count() > 0
+        })
+    }
+
+    /// Asks for offers again if a job has waited for `app` to wake.
+    pub(super) fn wake_jobs_after(&mut self, app: &AppId) {
+        let can_sleep = self.state.tree.get(app).is_some_and(|it| it.spec.sleep().is_some());
+        if can_sleep && self.jobs.waiting().any(|job| self.view().has_waited_for(&job, app)) {
+            self.jobs.get_mut().revive();
+        }
+    }
+
+    /// Handles an event of the jobs' own subscription.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "jobs hold no offers, and a run leaves an agent by ending"
     )]
-    pub(super) fn pass_to_jobs(&mut self, command: Command) {
+    pub(super) fn dispatch_to_jobs(&mut self, command: Command) {
         match command {
             Command::Subscribed { framework, .. } => {
-                self.jobs.subscribed(&framework, self.settings.role.clone())
+                let role = self.settings.role.clone();
+                self.with_jobs(|jobs, cx| jobs.subscribed(cx, &framework, role));
             }
-            Command::Disconnected => self.jobs.disconnected(),
-            Command::FrameworkRemoved => self.jobs.removed(),
+            Command::Disconnected => self.with_jobs(Jobs::disconnected),
+            Command::FrameworkRemoved => self.with_jobs(Jobs::removed),
             Command::Offers(mut offers) => {
-                offers.iter_mut().for_each(|it| self.mark_if_detached(it));
-                let around = Surroundings {
-                    standings: self.standings_of_jobs(&offers),
-                    too_early: self
-                        .jobs
-                        .waiting()
-                        .filter(|job| self.is_too_early(job))
-                        .map(|job| job.id().clone())
-                        .collect(),
-                    keeper: self.state.framework.clone(),
-                    env_vars_prefix: self.settings.env_vars_prefix.clone(),
-                    maintenance_lead: self.settings.maintenance_lead,
-                    synced: self
-                        .jobs
-                        .waiting()
-                        .map(|job| {
-                            (job.id().clone(), self.state.synced_paths(job.definition.spec()))
-                        })
-                        .collect(),
-                    mounted: self
-                        .jobs
-                        .waiting()
-                        .filter_map(|job| {
-                            let spec = job.definition.spec();
-                            let agent = &self.state.volumes.sets_named_in(spec).first()?.agent;
-                            Some((job.id().clone(), self.volumes.mounted_for(spec, None, agent)?))
-                        })
-                        .collect(),
-                };
-                self.jobs.offered(offers, &around);
+                self.mark_detached(&mut offers);
+                self.with_apps(|apps| apps.placement().survey_ports(&offers));
+                self.place_waiting(&offers);
+                let surroundings = self.surroundings_of_jobs(&offers);
+                self.with_jobs(|jobs, cx| jobs.offered(cx, offers, &surroundings));
             }
             Command::StatusUpdate(update) => {
                 let cause = update.end_cause();
@@ -85,50 +68,44 @@ impl Marathon {
                 let (message, is_from_agent) = (message.unwrap_or_default(), uuid.is_some());
                 let update =
                     Update { task, agent, state, message, cause, addresses, is_from_agent };
-                self.jobs.updated(&update);
+                self.with_jobs(|jobs, cx| jobs.updated(cx, &update));
                 if let Some((agent, uuid)) = update.agent.zip(uuid) {
-                    self.effects.push(Effect::JobsCall(Call::Acknowledge {
-                        agent,
-                        task: update.task,
-                        uuid,
-                    }));
+                    let call = Call::Acknowledge { agent, task: update.task, uuid };
+                    self.outbox.push(Effect::JobsCall(call));
                 }
             }
             _ => {}
         }
     }
 
-    /// Takes over the effects of jobs. Returns whether there were any.
-    pub(super) fn settle_jobs(&mut self) -> bool {
-        let effects = self.jobs.settle();
-        if effects.is_empty() {
-            return false;
-        }
-        self.state.jobs = self.jobs.snapshot().clone();
-        for effect in effects {
-            match effect {
-                jobs_core::Effect::Persist(write) => self.persist(write),
-                jobs_core::Effect::Call(call) => self.effects.push(Effect::JobsCall(call.into())),
-                jobs_core::Effect::Changed(id) => {
-                    self.copy_dependencies(&id);
-                    self.review_mounts(&id);
-                    self.review_network_of(&id);
-                    self.review_content_of(&id);
-                    self.review_gates_with(&id);
-                    self.wake_for(&id);
-                }
-            }
-        }
-        true
-    }
-
-    pub(super) fn copy_dependencies(&mut self, id: &JobId) {
-        match self.state.jobs.jobs.get(id) {
-            Some(job) => {
-                self.state.tree.jobs.insert(id.clone(), job.definition.dependencies.clone())
-            }
-            None => self.state.tree.jobs.remove(id),
+    /// Where, and with which volumes, each job that waits could start on `offers`.
+    fn surroundings_of_jobs(&self, offers: &[Offer]) -> Surroundings {
+        let mut surroundings = Surroundings {
+            keeper: self.state.framework.clone(),
+            env_vars_prefix: self.settings.env_vars_prefix.clone(),
+            maintenance_lead: self.settings.maintenance_lead,
+            ..Surroundings::default()
         };
+        for job in self.jobs.waiting() {
+            let (id, spec) = (job.id(), job.definition.spec());
+            if self.state.volumes.affinity_of(id).is_some() || spec.guest_of().is_some() {
+                let on_agent =
+                    |offer: &Offer| Some((offer.agent.clone(), self.standing_on(spec, offer)?));
+                surroundings
+                    .standings
+                    .insert(id.clone(), offers.iter().filter_map(on_agent).collect());
+            }
+            if self.view().is_too_early(&job) {
+                surroundings.too_early.insert(id.clone());
+            }
+            surroundings.synced.insert(id.clone(), self.state.synced_paths(spec));
+            if let Some(set) = self.state.volumes.sets_named_in(spec).first()
+                && let Some(mounted) = self.mounted_for(spec, None, &set.agent)
+            {
+                surroundings.mounted.insert(id.clone(), mounted);
+            }
+        }
+        surroundings
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Offers are accepted or declined immediately. Provisioned instances are stored before their ACCEPT call is sent.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,74 +10,84 @@ use matching::numbers::Numbers;
 use matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
 use matching::{Placement, Spread};
 use model::standing::Standing;
-use model::{AppId, OfferId, Resources, Role, Timestamp, identity};
+use model::{AppId, OfferId, Resources, Role, Timestamp};
 use proto::mesos::v1::offer::Operation;
-use volumes_core::Prepared;
 
 use super::Marathon;
-use super::instances::Write;
+use crate::apps::Launching;
 use crate::effect::{Call, Launch};
-use crate::health::Checks;
-use crate::instance::{Condition, Instance, Run, Task};
+use crate::instance::Instance;
 use crate::offer::Offer;
-use crate::queue::{RejectReason, UnusedOffer};
+use crate::queue::RejectReason;
 use crate::roles::role_of;
 use crate::run_spec::VersionedRunSpec;
-use crate::spread::{spread_of, spread_of_residents};
 
 /// How long the rest of an offer is withheld that was only used to give something back. If the master refuses that,
 /// this is the pause before the next try.
 const AFTER_UPKEEP: Duration = Duration::from_secs(1);
 
+/// A launch, or why the offer does not fit. `None` if the app has no use for it, which is no news.
 type Outcome = Option<Result<Placed<Launch>, Vec<RejectReason>>>;
 type Operations = BTreeMap<OfferId, Vec<Operation>>;
 
-/// The launch queue of one role during one pass.
-struct Launching<'a> {
+/// The launch queue of one role during one pass over offers.
+struct Matcher<'a> {
     core: &'a mut Marathon,
     role: &'a Role,
-    /// For each app that has been tried, the version that was, and the spread for its constraints.
-    spreads: BTreeMap<AppId, (Timestamp, Spread)>,
-    /// For each service that has been tried, the version that was, and its numbers.
-    numbers: BTreeMap<AppId, (Timestamp, Numbers)>,
+    spreads: PerVersion<Spread>,
+    numbers: PerVersion<Numbers>,
     operations: &'a mut Operations,
 }
 
-impl Queue for Launching<'_> {
+/// For each app that has been tried, something that is counted once in a pass, with the version that it was counted for.
+struct PerVersion<T>(BTreeMap<AppId, (Timestamp, T)>);
+
+impl<T> PerVersion<T> {
+    fn get(&mut self, definition: &VersionedRunSpec, count: impl Fn() -> T) -> &mut T {
+        let fresh = || (definition.version, count());
+        let known = self.0.entry(definition.spec.id().clone()).or_insert_with(fresh);
+        if known.0 != definition.version {
+            *known = fresh();
+        }
+        &mut known.1
+    }
+}
+
+fn rejected(reason: RejectReason) -> Outcome {
+    Some(Err(vec![reason]))
+}
+
+impl Queue for Matcher<'_> {
     type Launch = Launch;
 
     fn turns(&mut self) -> &mut Turns {
-        self.core.launches.turns(self.role)
+        self.core.apps.get_mut().tracking.launches.turns(self.role)
     }
 
     fn place(&mut self, app: &AppId, offer: &Offer, left: &Resources) -> Outcome {
-        self.core.launches.waiting(app).next()?;
-        if self.core.machine_ports.withholds(app, &offer.agent)
-            || self.core.awaits_last_agent(app, &offer.agent)
+        let (tracking, agent) = (&self.core.apps.tracking, &offer.agent);
+        tracking.launches.waiting(app).next()?;
+        if tracking.machine_ports.withholds(app, agent)
+            || self.core.with_apps(|apps| apps.placement().awaits_last_agent(app, agent))
         {
             return None;
         }
         let outcome = self.try_offer(app, offer, left);
-        if let Some(known) = self.core.last_agents.get_mut(app) {
-            self.core.subscription.wants_offers |=
-                known.tried(&offer.agent, matches!(outcome, Some(Ok(_))));
-        }
+        let has_fitted = matches!(outcome, Some(Ok(_)));
+        self.core.with_apps(|apps| apps.placement().note_attempt(app, agent, has_fitted));
         outcome
     }
 }
 
-impl Launching<'_> {
+impl Matcher<'_> {
+    /// Instances whose persistent volumes are in the offer come first.
     fn try_offer(&mut self, app: &AppId, offer: &Offer, left: &Resources) -> Outcome {
         let mut reasons = vec![RejectReason::NoCorrespondingReservationFound];
-        let own = self
-            .core
-            .volumes
-            .awaited_in(&offer.agent, left)
-            .filter(|it| it.owner.app() == Some(app));
-        for set in own.cloned().collect::<Vec<_>>() {
+        let awaited = self.core.volumes.awaited_in(self.core.volumes.context(), &offer.agent, left);
+        for set in Vec::from_iter(awaited.filter(|set| set.owner.app() == Some(app)).cloned()) {
             let resident = Arc::clone(self.core.state.owner_of(&set)?);
-            let definition = self.core.definition_for(&resident)?;
-            match self.core.volumes.place(&set, &definition, offer, left) {
+            let definition = self.core.state.definition_for(&resident)?;
+            match self.core.volumes.get_mut().place(&set, &definition, offer, left) {
                 Some(Ok(placement)) => {
                     return self.launch(
                         &resident,
@@ -91,125 +101,109 @@ impl Launching<'_> {
                 None => {}
             }
         }
-        let core = &mut *self.core;
-        let Some(instance) = core.next_unbound(app) else { return Some(Err(reasons)) };
-        let definition = core.definition_for(&instance)?;
-        if definition.spec.is_resident() && core.volumes.awaits_data(app) {
+        match self.core.view().next_unbound(app) {
+            Some(instance) => self.try_unbound(&instance, offer, left, reasons),
+            None => Some(Err(reasons)),
+        }
+    }
+
+    /// Tries an instance that has no persistent volumes yet. `reasons` are given if there is none of its own.
+    fn try_unbound(
+        &mut self,
+        instance: &Instance,
+        offer: &Offer,
+        left: &Resources,
+        reasons: Vec<RejectReason>,
+    ) -> Outcome {
+        let definition = self.core.state.definition_for(instance)?;
+        let (app, spec) = (&instance.app, &definition.spec);
+        if spec.is_resident() && self.core.volumes.awaits_data(app) {
             return Some(Err(reasons));
         }
-        let standing = core.standing_on(&definition.spec, offer);
-        let is_bound = core.state.volumes.affinity_of(app).is_some_and(|it| it.host().is_some());
-        let Some(standing) = standing else {
+        let alone = Spread::new(&definition);
+        let affinity = self.core.state.volumes.affinity_of(app);
+        let has_machine = affinity.is_some_and(|affinity| affinity.host().is_some());
+        let Some(standing) = self.core.standing_on(spec, offer) else {
             // A machine is chosen only if the service fits there, and that is the reason to show.
-            let misfit = || {
-                let alone = Spread::new(&definition);
-                matching::place(&definition, offer, left, &alone, &mut core.entropy).err()
-            };
-            return Some(Err((!is_bound).then(misfit).flatten().unwrap_or(reasons)));
+            let misfit =
+                (!has_machine).then(|| self.core.fit(&definition, offer, left, &alone).err());
+            return Some(Err(misfit.flatten().unwrap_or(reasons)));
         };
-        let (has_mounts, has_own) =
-            (definition.spec.has_mounts(), definition.spec.has_own_copies());
-        let mut number = if has_own { self.number_at_home(&definition, offer) } else { None };
-        let core = &mut *self.core;
-        if (has_mounts || has_own)
-            && core.volumes.mounted_for(&definition.spec, number, &offer.agent).is_none()
+        let (has_mounts, has_own_volumes) = (spec.has_mounts(), spec.has_own_copies());
+        let mut number = has_own_volumes.then(|| self.number_at_home(&definition, offer)).flatten();
+        if (has_mounts || has_own_volumes)
+            && self.core.mounted_for(spec, number, &offer.agent).is_none()
         {
-            // A volume gets no agent on which its user does not fit, and that is the reason to show.
-            if core.state.volumes.sets_named_in(&definition.spec).is_empty() {
-                let spread = if has_mounts {
-                    &Spread::new(&definition)
-                } else {
-                    spread_in(&mut self.spreads, core, &definition)
-                };
-                reasons = matching::place(&definition, offer, left, spread, &mut core.entropy)
-                    .err()
-                    .unwrap_or(reasons);
+            if !self.core.state.volumes.sets_named_in(spec).is_empty() {
+                return Some(Err(reasons));
             }
-            return Some(Err(reasons));
+            // A volume gets no agent on which its user does not fit, and that is the reason to show.
+            let spread = if has_mounts {
+                &alone
+            } else {
+                self.spreads.get(&definition, || self.core.view().spread(&definition))
+            };
+            return Some(Err(self
+                .core
+                .fit(&definition, offer, left, spread)
+                .err()
+                .unwrap_or(reasons)));
         }
-        if core.avoids(offer) && !(is_bound || has_mounts || core.state.has_own_data(app, number)) {
+
+        let view = self.core.view();
+        let must_be_here =
+            || has_machine || has_mounts || self.core.state.has_own_data(app, number);
+        if view.avoids(offer) && !must_be_here() {
             // Compat: report maintenance as the reason for refusing the offer. The original Marathon reports an
             // unfulfilled constraint instead, which hides the real cause.
-            return Some(Err(vec![RejectReason::AgentMaintenance]));
+            return rejected(RejectReason::AgentMaintenance);
         }
-        if core.moves.of(app).is_some_and(|planned| planned.to != offer.agent) {
-            return Some(Err(vec![RejectReason::UnfulfilledConstraint]));
+        if self.core.apps.agents.moves.of(app).is_some_and(|planned| planned.to != offer.agent) {
+            return rejected(RejectReason::UnfulfilledConstraint);
         }
-        if definition.spec.is_on_every_agent() && !core.is_vacant(app, &offer.agent) {
+        if spec.is_on_every_agent() && !view.is_vacant(app, &offer.agent) {
             return None;
         }
-        if role_of(&definition.spec) != *self.role {
-            return Some(Err(vec![RejectReason::UnfulfilledRole]));
+        if role_of(spec) != *self.role {
+            return rejected(RejectReason::UnfulfilledRole);
         }
-        if definition.spec.is_numbered() && !has_own {
+        if spec.is_numbered() && !has_own_volumes {
             number = self.numbers_of(&definition).choose(instance.number());
             if number.is_none() {
                 return Some(Err(reasons));
             }
         }
-        let (core, alone) = (&mut *self.core, Spread::new(&definition));
-        let spread = spread_in(&mut self.spreads, core, &definition);
+
+        let spread = self.spreads.get(&definition, || self.core.view().spread(&definition));
         // Its volumes have been spread, so it need not wait for its turn under GROUP_BY.
-        let is_placed = has_own && !spread.is_full(&definition, &offer.host, &offer.attributes);
-        match matching::place(
+        let is_placed =
+            has_own_volumes && !spread.is_full(&definition, &offer.host, &offer.attributes);
+        let placement = match self.core.fit(
             &definition,
             offer,
             left,
             if is_placed { &alone } else { spread },
-            &mut core.entropy,
         ) {
-            Ok(placement) => {
-                spread.add(&definition, &offer.host, &offer.attributes);
-                if let Some(number) = number {
-                    self.numbers_of(&definition).take(number);
-                }
-                self.launch(
-                    &instance,
-                    &definition,
-                    offer,
-                    placement,
-                    Standing { number, ..standing },
-                )
-            }
-            Err(reasons) => Some(Err(reasons)),
+            Ok(placement) => placement,
+            Err(reasons) => return Some(Err(reasons)),
+        };
+        spread.add(&definition, &offer.host, &offer.attributes);
+        if let Some(number) = number {
+            self.numbers_of(&definition).take(number);
         }
+        self.launch(instance, &definition, offer, placement, Standing { number, ..standing })
     }
-}
 
-/// The spread for the constraints of `definition`, which is counted once in a pass.
-fn spread_in<'a>(
-    all: &'a mut BTreeMap<AppId, (Timestamp, Spread)>,
-    core: &Marathon,
-    definition: &VersionedRunSpec,
-) -> &'a mut Spread {
-    let count = || (definition.version, core.spread(definition));
-    let known = all.entry(definition.spec.id().clone()).or_insert_with(count);
-    if known.0 != definition.version {
-        *known = count();
-    }
-    &mut known.1
-}
-
-impl Launching<'_> {
     fn numbers_of(&mut self, definition: &VersionedRunSpec) -> &mut Numbers {
-        let count = || (definition.version, self.core.numbers(definition));
-        let known = self.numbers.entry(definition.spec.id().clone()).or_insert_with(count);
-        if known.0 != definition.version {
-            *known = count();
-        }
-        &mut known.1
+        self.numbers.get(definition, || self.core.view().numbers(definition))
     }
 
     /// A free number whose own volumes are ready on the agent of `offer`.
     fn number_at_home(&mut self, definition: &VersionedRunSpec, offer: &Offer) -> Option<u32> {
         let awaited = self.core.volumes.numbers_awaited_on(definition.spec.id(), &offer.agent);
-        awaited.into_iter().find(|it| {
-            !self.numbers_of(definition).is_held(*it)
-                && self
-                    .core
-                    .volumes
-                    .mounted_for(&definition.spec, Some(*it), &offer.agent)
-                    .is_some()
+        awaited.into_iter().find(|&number| {
+            !self.numbers_of(definition).is_held(number)
+                && self.core.mounted_for(&definition.spec, Some(number), &offer.agent).is_some()
         })
     }
 
@@ -221,215 +215,119 @@ impl Launching<'_> {
         placement: Placement,
         standing: Standing,
     ) -> Outcome {
-        if self.core.is_rehearsal() && definition.spec.external_volumes().next().is_some() {
-            return Some(Err(vec![RejectReason::NoCorrespondingReservationFound]));
+        let (core, spec) = (&mut *self.core, &definition.spec);
+        if core.is_rehearsal() && spec.external_volumes().next().is_some() {
+            return rejected(RejectReason::NoCorrespondingReservationFound);
         }
-        if definition.spec.is_on_every_agent() {
-            self.core.fill_vacancy(&instance.app, &offer.agent);
+        if spec.is_on_every_agent() {
+            core.with_apps(|apps| apps.placement().fill_vacancy(&instance.app, &offer.agent));
         }
-        let launch = if definition.spec.is_resident() {
+        let mut instance = instance.clone();
+        let resources = if spec.is_resident() {
             // After a restore of the masters, the disk knows of later runs than the instance does.
-            let used = self
-                .core
-                .state
-                .volumes_of(instance)
-                .filter(|it| it.is_confirmed)
-                .map_or(0, |it| it.incarnation);
-            let incarnation = instance.incarnation.max(used);
-            let run = (&instance.id, incarnation + 1);
-            let Prepared { volumes, operations, resources } = self
-                .core
-                .with_volumes(|it| it.prepare(run, &definition.spec, offer, &placement))?;
-            self.operations.entry(offer.id.clone()).or_default().extend(operations);
-            let data_since = self.core.state.volumes_of(instance).map(|it| it.created_at);
-            let instance = Instance { volumes, data_since, incarnation, ..instance.clone() };
-            self.core.provision(&instance, definition, offer, placement.ports, resources, standing)
+            let set = core.state.volumes_of(&instance).filter(|set| set.is_confirmed);
+            instance.incarnation = instance.incarnation.max(set.map_or(0, |set| set.incarnation));
+            let run = (&instance.id, instance.incarnation + 1);
+            let prepared =
+                core.with_volumes(|volumes, cx| volumes.prepare(cx, run, spec, offer, &placement))?;
+            self.operations.entry(offer.id.clone()).or_default().extend(prepared.operations);
+            instance.data_since = core.state.volumes_of(&instance).map(|set| set.created_at);
+            instance.volumes = prepared.volumes;
+            prepared.resources
         } else {
-            self.core.provision(
-                instance,
-                definition,
-                offer,
-                placement.ports,
-                placement.used,
-                standing,
-            )
+            placement.used
         };
-        let (spreads, bytes) = (definition.spec.spreads(), definition.spec.config_bytes());
-        Some(Ok(Placed { launch, left: placement.left, spreads, bytes }))
+        let mounted = core.mounted_for(spec, standing.number, &offer.agent);
+        let launching =
+            Launching { definition, offer, ports: placement.ports, resources, standing, mounted };
+        let launch = core.with_apps(|apps| apps.placement().provision(instance, launching));
+        Some(Ok(Placed {
+            launch,
+            left: placement.left,
+            spreads: spec.spreads(),
+            bytes: spec.config_bytes(),
+        }))
     }
 }
 
 impl Marathon {
     pub(super) fn offers(&mut self, mut offers: Vec<Offer>) {
-        offers.iter_mut().for_each(|it| self.mark_if_detached(it));
-        self.stop_vacating_offered(&offers);
-        self.catch_up();
-        self.survey_ports(&offers);
+        self.mark_detached(&mut offers);
+        self.with_apps(|apps| {
+            apps.placement().stop_vacating_offered(&offers);
+            apps.catch_up();
+            apps.placement().survey_ports(&offers);
+        });
         self.place_waiting(&offers);
-        self.start_moves(&offers);
+        self.with_apps(|apps| apps.placement().start_moves(&offers));
         let mut by_role = BTreeMap::<Role, Vec<Offer>>::new();
-        offers.into_iter().for_each(|it| by_role.entry(it.role.clone()).or_default().push(it));
+        offers
+            .into_iter()
+            .for_each(|offer| by_role.entry(offer.role.clone()).or_default().push(offer));
         for (role, mut offers) in by_role {
             let mut operations = Operations::new();
             if volumes_core::is_role(&role) {
-                operations = self.with_volumes(|it| it.offered(&role, &mut offers));
+                operations =
+                    self.with_volumes(|volumes, cx| volumes.offered(cx, &role, &mut offers));
             }
             self.use_offers(&role, offers, operations);
         }
     }
 
     fn use_offers(&mut self, role: &Role, offers: Vec<Offer>, mut operations: Operations) {
-        let limits = &self.settings;
-        let bound = |offer: &Offer| {
-            Vec::from_iter(
-                self.volumes
-                    .awaited_in(&offer.agent, &offer.resources)
-                    .filter_map(|it| it.owner.app().cloned())
-                    .chain(self.volumes.awaiting(&offer.agent))
-                    .chain(self.missing_on(&offer.agent).cloned()),
-            )
-        };
-        let owners: Vec<_> = offers.iter().map(bound).collect();
-        let mut pass = Pass::new(offers, limits.max_match_attempts, limits.max_instances_per_offer);
-        let mut queue = Launching {
-            core: self,
-            role,
-            spreads: BTreeMap::new(),
-            numbers: BTreeMap::new(),
-            operations: &mut operations,
-        };
-        for (at, apps) in owners.iter().enumerate() {
-            apps.iter().for_each(|app| pass.out_of_turn(at, app, &mut queue));
+        let waiting = Vec::from_iter(offers.iter().map(|offer| self.apps_waiting_for(offer)));
+        let mut pass = Pass::new(
+            offers,
+            self.settings.max_match_attempts,
+            self.settings.max_instances_per_offer,
+        );
+        let (spreads, numbers) = (PerVersion(BTreeMap::new()), PerVersion(BTreeMap::new()));
+        let mut queue = Matcher { core: self, role, spreads, numbers, operations: &mut operations };
+        for (offer, apps) in waiting.iter().enumerate() {
+            apps.iter().for_each(|app| pass.out_of_turn(offer, app, &mut queue));
         }
         pass.run(&mut queue);
         for matching in &pass.offers {
-            self.record_statistics(matching);
+            self.with_apps(|apps| apps.placement().record_statistics(matching));
             self.note_refusals(matching);
         }
         self.accept_or_decline(role, pass.offers, operations);
     }
 
-    /// The spread of the app's instances, without those that are about to move.
-    fn spread(&self, definition: &VersionedRunSpec) -> Spread {
-        if definition.spec.is_resident() {
-            return spread_of_residents(definition, &self.state);
-        }
-        if definition.spec.is_on_every_agent() {
-            return Spread::new(definition);
-        }
-        let app = definition.spec.id();
-        let leaving = self.moves.of(app).map(|planned| &planned.leaving);
-        let all = self.state.instances_of(app).map(|instance| &**instance);
-        let stays = |it: &&Instance| leaving != Some(&it.id) && !self.displaces(it);
-        spread_of(definition, all.filter(stays))
+    /// The apps that need the agent of `offer` and no other, and so are tried before their turn.
+    fn apps_waiting_for(&self, offer: &Offer) -> Vec<AppId> {
+        let sets = self.volumes.awaited_in(self.volumes.context(), &offer.agent, &offer.resources);
+        let residents = sets.filter_map(|set| set.owner.app().cloned());
+        let users = self.volumes.awaiting(&offer.agent);
+        residents.chain(users).chain(self.view().missing_on(&offer.agent).cloned()).collect()
     }
 
-    /// The instance of `app` to launch next, of those that may go to any agent.
-    pub(super) fn next_unbound(&self, app: &AppId) -> Option<Arc<Instance>> {
-        let instances = self.state.instances.get(app)?;
-        let waiting = self.launches.waiting(app).filter_map(|id| instances.get(id));
-        let mut waiting = waiting.filter(|it| !it.is_resident());
-        // Launch instances of the old version first, so that a canary that fits on no agent does not block them.
-        let is_mixed = self
-            .state
-            .deployment_of(app)
-            .is_some_and(|it| it.is_paused || it.staged.contains_key(app));
-        if is_mixed { waiting.min_by_key(|it| it.version) } else { waiting.next() }.cloned()
-    }
-
-    /// The definition with which an instance is launched next.
-    pub(super) fn definition_for(&self, instance: &Instance) -> Option<Arc<VersionedRunSpec>> {
-        self.state.held_definition(instance).or_else(|| self.state.tree.get(&instance.app)).cloned()
-    }
-
-    /// Creates a task on this offer for an instance that is waiting to launch.
-    fn provision(
+    /// Finds room for an instance of `definition` in what is `left` of `offer`.
+    fn fit(
         &mut self,
-        instance: &Instance,
-        definition: &Arc<VersionedRunSpec>,
+        definition: &VersionedRunSpec,
         offer: &Offer,
-        mut ports: Vec<u16>,
-        resources: Resources,
-        standing: Standing,
-    ) -> Launch {
-        let (mut instance, wall) = (instance.clone(), self.wall());
-        let is_gated = definition.spec.is_attached()
-            || definition.spec.is_on_every_agent()
-            || self.state.locks.contains_key(&instance.app)
-            || definition.spec.autoscale().is_some()
-            || self.vacating.concerns(&instance.app)
-            || (instance.condition == Condition::Scheduled && instance.checks.blocks_traffic());
-        self.take_machine_ports(&definition.spec, &offer.agent, &mut ports);
-        instance.incarnation += 1;
-        instance.version = definition.version;
-        instance.condition = Condition::Provisioned;
-        instance.since = wall;
-        instance.healthy = None;
-        instance.checks = Checks::of(&definition.spec);
-        if is_gated {
-            instance.checks.gate();
-        }
-        instance.checks.awaited_ports = self.ports_to_await(&definition.spec, &instance, &ports);
-        let tasks = definition.spec.workloads().iter().map(|workload| {
-            let id = match &workload.name {
-                Some(name) => identity::task_of_container(&instance.id, name, instance.incarnation),
-                None => identity::task_of(&instance.id, instance.incarnation),
-            };
-            Task::new(id, Condition::Provisioned, None, wall)
-        });
-        instance.run = Some(Run {
-            agent: offer.agent.clone(),
-            host: Arc::clone(&offer.host),
-            attributes: Arc::clone(&offer.attributes),
-            role: offer.role.clone(),
-            staged_at: wall,
-            started_at: None,
-            ports,
-            addresses: Vec::new(),
-            standing,
-            tasks: tasks.collect(),
-        });
-        let launch = Launch {
-            mounted: self.volumes.mounted_for(&definition.spec, instance.number(), &offer.agent),
-            instance: Arc::new(instance.clone()),
-            definition: Arc::clone(definition),
-            resources,
-            env_vars_prefix: Arc::clone(&self.settings.env_vars_prefix),
-            has_enforced_role: self.state.tree.enforced_role(&instance.app).is_some(),
-            synced: self.state.synced_paths(&definition.spec),
-        };
-        self.watch_launch(&instance);
-        self.backoffs.alive(&instance.app, self.now);
-        self.put(instance, Write::Now);
-        launch
+        left: &Resources,
+        spread: &Spread,
+    ) -> Result<Placement, Vec<RejectReason>> {
+        matching::place(definition, offer, left, spread, &mut self.apps.get_mut().entropy)
     }
 
     /// An instance that does not fit beside its own volumes gets others, once the agent has said that those have no writes.
     fn note_refusals(&mut self, matching: &OfferInMatching<Launch>) {
-        let (agent, tree) = (&matching.offer.agent, &self.state.tree);
-        let refused =
-            matching.refused.keys().filter(|app| self.launches.waiting(app).next().is_some());
-        let own = refused.filter_map(|app| tree.get(app)).filter(|it| it.spec.has_own_copies());
-        if own.filter(|it| self.volumes.note_refusal(&it.spec, agent)).count() > 0 {
+        let agent = &matching.offer.agent;
+        let mut is_refused_at_home = false;
+        for app in matching.refused.keys() {
+            let waits = self.apps.tracking.launches.waiting(app).next().is_some();
+            if let Some(definition) =
+                self.state.tree.get(app).filter(|it| waits && it.spec.has_own_copies()).cloned()
+            {
+                is_refused_at_home |= self
+                    .with_volumes(|volumes, cx| volumes.note_refusal(cx, &definition.spec, agent));
+            }
+        }
+        if is_refused_at_home {
             self.ask_for_writes(agent);
-        }
-    }
-
-    /// Records whether each app could use the offer. `/v2/queue` shows these statistics.
-    fn record_statistics(&mut self, matching: &OfferInMatching<Launch>) {
-        let wall = self.wall();
-        let used: BTreeSet<&AppId> =
-            matching.launches.iter().map(|launch| &launch.instance.app).collect();
-        for app in &used {
-            self.launches.statistics_mut(app).matched(&matching.offer.agent, wall);
-        }
-        for (app, reasons) in matching.refused.iter().filter(|(app, _)| !used.contains(app)) {
-            let (offer, reasons) = (Arc::clone(&matching.offer), reasons.clone());
-            self.launches.statistics_mut(app).rejected(UnusedOffer {
-                offer,
-                reasons,
-                timestamp: wall,
-            });
         }
     }
 
@@ -439,7 +337,7 @@ impl Marathon {
         offers: Vec<OfferInMatching<Launch>>,
         mut operations: Operations,
     ) {
-        let is_idle = self.launches.is_idle(role);
+        let is_idle = self.apps.tracking.launches.is_idle(role);
         // If more instances are waiting, ask the master to re-offer the unused resources immediately.
         let refuse = if is_idle { self.settings.decline_offer_duration } else { Duration::ZERO };
         let mut declined = Vec::new();
@@ -451,7 +349,7 @@ impl Marathon {
                 let is_upkeep =
                     launches.is_empty() || operations.iter().any(|it| it.destroy.is_some());
                 let refuse = if is_upkeep { AFTER_UPKEEP } else { refuse };
-                self.call(Call::Accept { offer, operations, launches, refuse });
+                self.outbox.call(Call::Accept { offer, operations, launches, refuse });
             } else if matching.is_done || is_idle {
                 declined.push(offer);
             } else {
@@ -464,7 +362,7 @@ impl Marathon {
         for (offers, refuse) in [(declined, long), (untried, self.settings.short_decline_duration)]
         {
             if !offers.is_empty() {
-                self.call(Call::Decline { offers, refuse });
+                self.outbox.call(Call::Decline { offers, refuse });
             }
         }
     }

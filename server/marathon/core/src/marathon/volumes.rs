@@ -1,168 +1,189 @@
-//! Runs the core of volumes, so that its writes are committed with ours, and brings instances back to their volumes.
-//!
-//! The reconcilers know nothing of volumes. They stop one instance and ask for another, and get the stopped one back.
-//!
-//! **Invariant:** an app gets new, empty volumes only while each set that it holds has an instance.
+//! Tells the volumes who uses them and where those run, and has the apps follow the machines that the volumes choose.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
-use model::{AppId, InstanceId, TaskId};
-use volumes_core::{Effect, VolumeSet, Volumes};
+use matching::Mounted;
+use model::standing::Standing;
+use model::{AgentId, AppId, InstanceId, PathId, VolumePath};
+use volumes_core::{Site, VolumeChange, VolumeRefusal, VolumeSet};
 use wire::volumes::Reason;
 
 use super::Marathon;
-use super::instances::{Tally, Write};
-use crate::change::Change;
-use crate::effect::Call;
-use crate::health::Checks;
-use crate::instance::{Condition, Goal, Instance};
-use crate::run_spec::VersionedRunSpec;
+use crate::offer::Offer;
+use crate::roster::Agent;
+use crate::run_spec::{RunSpec, VersionedRunSpec};
 
 impl Marathon {
-    /// Gives the core of volumes a command, and carries out the effects.
-    pub(super) fn with_volumes<T>(&mut self, command: impl FnOnce(&mut Volumes) -> T) -> T {
-        self.volumes.advance(self.clocks());
-        let answer = command(&mut self.volumes);
-        self.state.volumes = self.volumes.inventory().clone();
-        self.volumes.take_effects().into_iter().for_each(|it| self.act_for_volumes(it));
-        answer
-    }
-
-    fn act_for_volumes(&mut self, effect: Effect) {
-        match effect {
-            Effect::Persist(write) => self.persist(write),
-            Effect::PersistAhead(write) => self.persist_ahead(write),
-            Effect::Tell(agent, request) => self.call(Call::Volumes { agent, request }),
-            Effect::WantOffers => {
-                self.subscription.wants_offers = true;
-                self.jobs.revive();
-            }
-            Effect::Changed(app) => self.pending.touch(&app),
-            Effect::Evict(app, agent, number) => self.evict(&app, &agent, number),
-            Effect::Stop(instance) => self.stop_for_transfer(&instance),
-            Effect::Decommission(instance) => self.decommission(&instance),
-            Effect::Filled(agent) => self.with_content(|it, _| it.survey(&agent)),
-            Effect::Resynced => self.reconcile_tasks(),
-            Effect::MoveEnded(label) => {
-                let withheld = self.vacating.withheld.remove(&label).unwrap_or_default();
-                withheld.into_values().for_each(|call| self.call(call));
-            }
-        }
-    }
-
-    /// A rehearsal keeps away from what the old cluster may still use: the off-site repository, external volumes, and
-    /// whatever jobs work on. It has to begin before the first command.
-    pub fn rehearse(&mut self, is_on: bool) {
-        self.jobs.set_held(is_on);
-        self.with_content(|it, _| it.rehearse(is_on));
-        self.with_volumes(|it| it.rehearse(is_on));
-    }
-
-    /// See [`Self::rehearse`].
-    pub fn is_rehearsal(&self) -> bool {
-        self.jobs.snapshot().is_held
-    }
-
-    fn stop_for_transfer(&mut self, id: &InstanceId) {
-        let live = self.instance(id).filter(|it| it.is_wanted() && !self.is_being_killed(it));
-        if let Some(instance) = live.cloned()
-            && let Some(run) = &instance.run
-        {
-            self.kill(run);
-            self.pending.touch(&instance.app);
-        }
-    }
-
-    /// Holds back the acknowledgement of a task's end while its data moves. Until then the master does not call the agent
-    /// drained, and so nobody switches it off.
-    pub(super) fn acknowledge_end(&mut self, instance: &InstanceId, task: TaskId, call: Call) {
-        match self
-            .volumes
-            .sets_of(instance)
-            .iter()
-            .find(|it| it.copies.is_moving())
-            .map(|it| it.label.clone())
-        {
-            Some(label) => {
-                drop(self.vacating.withheld.entry(label).or_default().insert(task, call))
-            }
-            None => self.call(call),
-        }
-    }
-
-    /// Runs before an app is reconciled.
+    /// Has the persistent volumes of `app` follow its definition.
     pub(super) fn review_volumes(&mut self, app: &AppId) {
         let changes = self.state.changes.clone();
         let removal = || {
-            let change = destruction(changes.values().rev(), app)?;
+            let change = changes.values().rfind(|change| change.removes(app))?;
             let reason =
                 if change.project.keeps_data { Reason::Omitted } else { Reason::Destroyed };
             Some((change.version, reason))
         };
-        self.with_volumes(|it| it.review(app, &removal));
+        self.with_volumes(|volumes, cx| volumes.review(cx, app, &removal));
     }
 
-    /// Gives a destroyed app its volumes back when a rollback restores `definition`.
-    pub(super) fn reclaim(&mut self, definition: &VersionedRunSpec) {
-        let later = self.state.changes.range(definition.version..).map(|(_, it)| it);
-        if let Some(end) = destruction(later, definition.spec.id()).map(|change| change.version) {
-            self.with_volumes(|it| it.reclaim(&definition.spec, end));
+    /// Notes what the app or job `id` mounts, and where. It runs before an app is reconciled, while its instances still show
+    /// where it has run.
+    pub(super) fn review_volume_user(&mut self, id: &AppId) {
+        self.review_affinity(id);
+        let Some(mut user) = self.view().volume_user(id) else { return };
+        if user.definition.is_none() {
+            self.review_last_writes(id, &user);
         }
-    }
-
-    /// Brings back up to `wanted` stopped instances. Returns how many, counting those that have yet to end.
-    pub(super) fn resume(&mut self, definition: &VersionedRunSpec, wanted: usize) -> usize {
-        if wanted == 0 {
-            return 0;
-        }
-        let is_vacant = |it: &&Arc<VolumeSet>| {
-            it.is_held() && self.state.owner_of(it).is_none_or(|it| it.goal != Goal::Running)
-        };
-        let mut vacant: Vec<_> =
-            self.state.volumes.of(definition.spec.id()).filter(is_vacant).cloned().collect();
-        vacant.sort_by_key(|it| it.order());
-        vacant.truncate(wanted);
-        for set in &vacant {
-            if self.state.owner_of(set).is_none() {
-                let instance = Instance {
-                    version: definition.version,
-                    goal: Goal::Running,
-                    condition: Condition::Scheduled,
-                    since: self.wall(),
-                    checks: Checks::of(&definition.spec),
-                    ..Instance::stopped(set)
-                };
-                self.put(instance, Write::Now);
+        let has_own_volumes =
+            user.definition.iter().chain(&user.earlier).any(|it| it.spec.has_own_copies());
+        if has_own_volumes {
+            if !self.state.content.copies.contains_key(id) {
+                self.with_apps(|apps| apps.placement().number_by_place(id));
             }
+            user.replicas = self.view().replicas_of(id);
         }
-        vacant.len()
+        self.with_volumes(|volumes, cx| volumes.note_user(cx, id, user));
+        self.free_user(id);
+        if has_own_volumes && self.state.roster.is_complete {
+            self.leave_stranded_volumes(id);
+        }
+        self.with_apps(|apps| apps.placement().give_up_left_behind(id));
     }
 
-    /// Runs after an app has been reconciled: an instance without volumes makes way for a suspended one.
-    pub(super) fn prefer_suspended(&mut self, app: &AppId) {
-        let Tally { residents, all, .. } = self.tallies.get(app).copied().unwrap_or_default();
-        if residents == all
-            || self
-                .state
-                .volumes
-                .sets
-                .get(&volumes_core::Owner::from(app))
-                .is_none_or(|it| it.len() == residents as usize)
+    /// Frees the instances of `app` from lost or closed agents, where their volumes are unwritten or their owner wants that.
+    fn leave_stranded_volumes(&mut self, app: &AppId) {
+        let may_run_on = |spec: &RunSpec, agent: &AgentId| self.view().may_run_on(spec, agent);
+        let has_room = |spec: &RunSpec, home: &AgentId| {
+            self.state.roster.agents.keys().any(|agent| agent != home && may_run_on(spec, agent))
+        };
+        let is_unwritten = |set: &VolumeSet| self.state.is_unwritten_set(set);
+        for (set, is_unwritten) in
+            self.volumes.stranded_sets(app, is_unwritten, may_run_on, has_room)
+        {
+            self.with_volumes(|volumes, cx| volumes.leave_behind(cx, &set, is_unwritten));
+        }
+    }
+
+    /// Keeps the instances in `stopping` running in whose place `target` could not start beside its volumes.
+    pub(super) fn spare(&mut self, target: &VersionedRunSpec, stopping: &mut Vec<InstanceId>) {
+        if !target.spec.is_resident() && !target.spec.has_mounts() {
+            return self.volumes.get_mut().stop_sparing(target.spec.id());
+        }
+        let seats = self.view().seats_to_free(target, stopping);
+        let spared = self.with_volumes(|volumes, cx| volumes.spare(cx, target, seats));
+        stopping.retain(|instance| !spared.contains(instance));
+    }
+
+    /// Begins the days of grace of a volume whose project has been taken down.
+    pub(super) fn delete_volume(&mut self, path: &VolumePath) {
+        let outcome = self.with_volumes(|volumes, cx| {
+            volumes.change(cx, &path.to_string(), VolumeChange::Delete)
+        });
+        if let Err(refusal) = outcome {
+            tracing::warn!("the volume {path} is not deleted with its project: {refusal}");
+        }
+    }
+
+    /// The named volumes with which a task of `spec` may start on `agent` now.
+    pub(super) fn mounted_for(
+        &self,
+        spec: &RunSpec,
+        number: Option<u32>,
+        agent: &AgentId,
+    ) -> Option<Mounted> {
+        self.volumes.mounted_for(self.volumes.context(), spec, number, agent)
+    }
+
+    /// Keeps a service on the machine of its paths, and beside the services with which it shares a network namespace.
+    fn review_affinity(&mut self, id: &AppId) {
+        let Some(group) = id.parent() else { return };
+        let needs_machine = |spec: &RunSpec| spec.guest_of().is_some() || spec.follows_paths();
+        if !self.volumes.follows_group(&group)
+            && !self.state.present_spec(id).is_some_and(needs_machine)
         {
             return;
         }
-        let suspended = self.state.volumes.suspended(app).count();
-        let new = self.state.instances_of(app).filter(|it| it.run.is_none()).take(suspended);
-        for id in new.map(|it| it.id.clone()).collect::<Vec<_>>() {
-            self.decommission(&id);
+        // A deployment has every member reviewed, and the first has all of them noted.
+        if !self.volumes.is_noted(id, self.view().neighbour(id).as_ref()) {
+            self.note_group(&group);
         }
+        for sharer in self.volumes.guests_of(id) {
+            if self.state.jobs.jobs.contains_key(&sharer) {
+                self.jobs.get_mut().revive();
+            } else {
+                self.with_apps(|apps| apps.placement().follow_network(&sharer));
+            }
+        }
+        self.with_apps(|apps| apps.placement().follow_affinity(id));
     }
-}
 
-/// The first of `changes` that has destroyed `app`.
-fn destruction<'a>(
-    mut changes: impl Iterator<Item = &'a Arc<Change>>,
-    app: &AppId,
-) -> Option<&'a Arc<Change>> {
-    changes.find(|change| change.apps.get(app).is_some_and(|versions| versions.after.is_none()))
+    fn note_group(&mut self, group: &PathId) {
+        let members = self.view().neighbours_in(group);
+        self.with_volumes(|volumes, cx| volumes.note_group(cx, group, members));
+    }
+
+    /// Gives machines to the services and jobs that wait for their first.
+    pub(super) fn place_waiting(&mut self, offers: &[Offer]) {
+        if !self.volumes.follows_any_group() {
+            return;
+        }
+        let jobs = self.jobs.waiting().map(|job| job.id().clone());
+        let waiting = Vec::from_iter(self.apps.tracking.launches.apps().cloned().chain(jobs));
+        let usable = self.view().usable_sites();
+        self.with_volumes(|volumes, cx| volumes.place_waiting(cx, waiting, offers, &usable));
+    }
+
+    /// What a task of `spec` would have on the agent of `offer`, apart from its number. `None` if it may not start there.
+    pub(super) fn standing_on(&self, spec: &RunSpec, offer: &Offer) -> Option<Standing> {
+        if let Some(affinity) = self.state.volumes.affinity_of(spec.id())
+            && (affinity.host() != Some(&*offer.host)
+                || !self.volumes.has_paths_on(self.volumes.context(), spec.id(), &offer.agent)
+                || self.volumes.has_stray(spec.id(), &offer.agent))
+        {
+            return None;
+        }
+        self.view().network_standing(spec, &offer.agent)
+    }
+
+    /// An operator says that `path` of the services within `id` is on the machine of `agent`.
+    pub(super) fn bind_to_machine(
+        &mut self,
+        id: &PathId,
+        agent: &AgentId,
+        path: PathBuf,
+    ) -> Result<(), VolumeRefusal> {
+        let unknown = || VolumeRefusal::NoMachine(agent.to_string());
+        let Agent { host, attributes, .. } =
+            self.state.roster.agents.get(agent).ok_or_else(unknown)?;
+        let site = Site { host: Arc::clone(host), attributes: Arc::clone(attributes) };
+        self.with_volumes(|volumes, cx| volumes.bind(cx, id, &site, path));
+        Ok(())
+    }
+
+    /// An operator lets the services within `id` leave their machine, perhaps for the host `to`.
+    pub(super) fn release_machine(
+        &mut self,
+        id: &PathId,
+        to: Option<&str>,
+    ) -> Result<(), VolumeRefusal> {
+        if !self.state.roster.is_complete {
+            // Every machine would pass for lost.
+            return Err(VolumeRefusal::MachinesUnknown);
+        }
+        // A drain or a loss may have come since the groups were noted.
+        let groups =
+            self.state.tree.groups_within(id).map(|(group, _)| group.clone()).chain(id.parent());
+        for group in Vec::from_iter(groups.filter(|group| self.volumes.follows_group(group))) {
+            self.note_group(&group);
+        }
+        let (usable, before) = (self.view().usable_sites()(), self.state.volumes.clone());
+        self.with_volumes(|volumes, cx| volumes.release(cx, id, to, &usable))?;
+        let has_left =
+            |app: &&AppId| before.affinity_of(app) != self.state.volumes.affinity_of(app);
+        for app in Vec::from_iter(self.state.instances.keys().filter(has_left).cloned()) {
+            self.with_apps(|apps| apps.placement().give_up_unreachable(&app));
+        }
+        Ok(())
+    }
 }

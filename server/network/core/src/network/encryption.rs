@@ -14,7 +14,7 @@ use overlay::messages::Notice;
 use super::Network;
 use super::agents::Peer;
 use crate::records::{Key, Path};
-use crate::{Apps, Effect, Encryption};
+use crate::{Apps, Context, Encryption, Event};
 
 pub(super) const TOO_OLD: &str =
     "this agent is too old to follow the network of these masters; upgrade it";
@@ -24,34 +24,34 @@ const UNPROVEN: &str = "it has not shaken hands with all other agents yet";
 
 impl Network {
     /// Begins the way to WireGuard, or back.
-    pub fn encrypt(&mut self, is_wanted: bool, apps: &dyn Apps) {
-        self.set_encryption(Encryption { is_wanted, ..self.snapshot.encryption });
+    pub fn encrypt(&mut self, cx: &mut Context, is_wanted: bool, apps: &dyn Apps) {
+        self.set_encryption(cx, Encryption { is_wanted, ..self.snapshot.encryption });
         self.are_invitations_stale = true;
         if self.is_founded || self.serves_balancers() {
-            self.publish(apps);
+            self.publish(cx, apps);
         } else {
-            self.advance_encryption();
+            self.advance_encryption(cx);
         }
     }
 
     /// Notes where a balancer is, or that it has gone.
-    pub fn balancer_at(&mut self, name: &str, address: Option<IpAddr>) {
+    pub fn balancer_at(&mut self, cx: &mut Context, name: &str, address: Option<IpAddr>) {
         let all = &mut self.snapshot.balancers;
         if all.get(name).copied() != address {
             all.remove(name);
             all.extend(address.map(|it| (name.to_owned(), it)));
-            self.agents_changed();
+            self.agents_changed(cx);
         }
     }
 
     /// Notes that [`Apps::agents`] may have changed.
-    pub fn agents_changed(&mut self) {
+    pub fn agents_changed(&mut self, cx: &mut Context) {
         if self.serves_balancers()
             || self.has_containers_to_reach()
             || !self.snapshot.invited.is_empty()
         {
             self.are_invitations_stale = true;
-            self.publish_soon();
+            self.publish_soon(cx);
         }
     }
 
@@ -66,15 +66,15 @@ impl Network {
     }
 
     /// Takes agents off the network at once, so that no other accepts their packets any more.
-    pub fn expel(&mut self, agents: &[AgentId]) {
+    pub fn expel(&mut self, cx: &mut Context, agents: &[AgentId]) {
         for agent in Vec::from_iter(agents.iter().filter(|it| self.agents.contains_key(*it))) {
-            self.dismiss_peer(agent);
-            self.set_condition(agent, None);
-            self.publish_soon();
+            self.dismiss_peer(cx, agent);
+            self.set_condition(cx, agent, None);
+            self.publish_soon(cx);
         }
     }
 
-    pub(super) fn review_invitations(&mut self, apps: &dyn Apps) {
+    pub(super) fn review_invitations(&mut self, cx: &mut Context, apps: &dyn Apps) {
         if !std::mem::take(&mut self.are_invitations_stale) {
             return;
         }
@@ -91,15 +91,15 @@ impl Network {
         for agent in
             Vec::from_iter(invited.keys().filter(|it| self.feed.map().subnet_of(it).is_none()))
         {
-            self.tell(agent, Notice::Invite);
+            cx.send(agent, Notice::Invite);
         }
         if invited != self.snapshot.invited {
             self.snapshot.invited = invited;
-            self.effects.push(Effect::Reroute);
+            cx.emit(Event::Reroute);
         }
     }
 
-    pub(super) fn alias_reported(&mut self, agent: &AgentId, has_alias: bool) {
+    pub(super) fn alias_reported(&mut self, cx: &mut Context, agent: &AgentId, has_alias: bool) {
         let unaliased = &mut self.snapshot.unaliased;
         let is_news = if has_alias {
             unaliased.remove(agent).is_some()
@@ -107,12 +107,17 @@ impl Network {
             unaliased.insert(agent.clone()).is_none()
         };
         if is_news && self.snapshot.encryption.stage.encrypts() {
-            self.effects.push(Effect::Reroute);
+            cx.emit(Event::Reroute);
         }
     }
 
     /// An agent says what it has made of the stage; `None` if it does not follow the map.
-    pub(super) fn tunnel_reported(&mut self, agent: &AgentId, tunnel: Option<Tunnel>) {
+    pub(super) fn tunnel_reported(
+        &mut self,
+        cx: &mut Context,
+        agent: &AgentId,
+        tunnel: Option<Tunnel>,
+    ) {
         let Encryption { is_wanted, stage } = self.snapshot.encryption;
         let is_member = self.feed.map().subnet_of(agent).is_some();
         let key = tunnel.as_ref().and_then(|it| it.key.clone());
@@ -120,24 +125,24 @@ impl Network {
             // WireGuard would give the first holder's subnet to the second.
             && self.agents.values().all(|it| it.key.as_ref() != Some(&key))
         {
-            self.set_key(agent, Some(key));
-            self.publish_soon();
+            self.set_key(cx, agent, Some(key));
+            self.publish_soon(cx);
         }
-        self.peer(agent).tunnel = tunnel;
+        self.peer(cx, agent).tunnel = tunnel;
         if stage.towards(is_wanted).is_some() {
-            self.publish_soon();
+            self.publish_soon(cx);
         }
     }
 
-    pub(super) fn set_key(&mut self, agent: &AgentId, key: Option<PublicKey>) {
-        if self.peer(agent).key != key {
-            self.persist(Path::Key(agent.clone()).write(key.clone().map(|key| Key { key })));
+    pub(super) fn set_key(&mut self, cx: &mut Context, agent: &AgentId, key: Option<PublicKey>) {
+        if self.peer(cx, agent).key != key {
+            cx.persist(Path::Key(agent.clone()).write(key.clone().map(|key| Key { key })));
             self.feed.set(Entry::PublicKey(agent.clone(), key.clone()));
-            self.peer(agent).key = key;
+            self.peer(cx, agent).key = key;
         }
     }
 
-    pub(super) fn advance_encryption(&mut self) {
+    pub(super) fn advance_encryption(&mut self, cx: &mut Context) {
         self.snapshot.awaited = OrdMap::new();
         while let Encryption { is_wanted, stage } = self.snapshot.encryption
             && let Some(next) = stage.towards(is_wanted)
@@ -149,12 +154,12 @@ impl Network {
             tracing::info!(
                 "the encryption of the cluster's network goes from {stage:?} to {next:?}"
             );
-            self.set_encryption(Encryption { is_wanted, stage: next });
-            self.effects.push(Effect::Reroute);
+            self.set_encryption(cx, Encryption { is_wanted, stage: next });
+            cx.emit(Event::Reroute);
             for agent in
                 Vec::from_iter(self.agents.keys().filter(|_| next == Stage::Plain).cloned())
             {
-                self.set_key(&agent, None);
+                self.set_key(cx, &agent, None);
             }
         }
     }

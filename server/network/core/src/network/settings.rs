@@ -11,53 +11,56 @@ use overlay::settings::{Isolation, Revisions, Settings};
 
 use super::Network;
 use crate::records::Path;
-use crate::{Apps, Effect, Encryption};
+use crate::{Apps, Context, Encryption, Event};
 
 impl Network {
     /// Says which projects and top-level groups are closed to each other.
-    pub fn isolate(&mut self, isolation: Isolation) {
-        self.set_isolation(isolation);
-        self.set_revisions(Revisions {
-            isolation: self.after(self.revisions.isolation),
-            ..self.revisions
-        });
+    pub fn isolate(&mut self, cx: &mut Context, isolation: Isolation) {
+        self.set_isolation(cx, isolation);
+        self.set_revisions(
+            cx,
+            Revisions { isolation: self.after(cx, self.revisions.isolation), ..self.revisions },
+        );
     }
 
     /// An agent answers [`Notice::SendSettings`].
-    pub fn adopt(&mut self, agent: &AgentId, theirs: &Settings, apps: &dyn Apps) {
+    pub fn adopt(&mut self, cx: &mut Context, agent: &AgentId, theirs: &Settings, apps: &dyn Apps) {
         let own = self.revisions;
         if theirs.revisions.isolation > own.isolation {
-            self.set_isolation(self.snapshot.isolation.and(&theirs.isolation));
+            self.set_isolation(cx, self.snapshot.isolation.and(&theirs.isolation));
         }
         if let Some(stage) =
             theirs.encryption.filter(|_| theirs.revisions.encryption > own.encryption)
         {
-            self.store_encryption(Encryption {
-                is_wanted: true,
-                stage: stage.max(self.snapshot.encryption.stage),
-            });
+            self.store_encryption(
+                cx,
+                Encryption { is_wanted: true, stage: stage.max(self.snapshot.encryption.stage) },
+            );
             self.are_invitations_stale = true;
-            self.effects.push(Effect::Reroute);
+            cx.emit(Event::Reroute);
         }
         if theirs.revisions.is_ahead_of(own) {
             tracing::warn!(
                 "agent `{agent}` has later settings of the network than the masters, which keep the stricter ones"
             );
-            self.set_revisions(Revisions {
-                isolation: own.isolation.max(theirs.revisions.isolation),
-                encryption: own.encryption.max(theirs.revisions.encryption),
-            });
-            self.publish(apps);
+            self.set_revisions(
+                cx,
+                Revisions {
+                    isolation: own.isolation.max(theirs.revisions.isolation),
+                    encryption: own.encryption.max(theirs.revisions.encryption),
+                },
+            );
+            self.publish(cx, apps);
         }
-        self.tell(agent, Notice::RollCall);
+        cx.send(agent, Notice::RollCall);
     }
 
-    pub(super) fn set_encryption(&mut self, encryption: Encryption) {
-        self.store_encryption(encryption);
-        self.set_revisions(Revisions {
-            encryption: self.after(self.revisions.encryption),
-            ..self.revisions
-        });
+    pub(super) fn set_encryption(&mut self, cx: &mut Context, encryption: Encryption) {
+        self.store_encryption(cx, encryption);
+        self.set_revisions(
+            cx,
+            Revisions { encryption: self.after(cx, self.revisions.encryption), ..self.revisions },
+        );
     }
 
     pub(super) fn publish_settings(&mut self) {
@@ -72,32 +75,32 @@ impl Network {
         }));
     }
 
-    fn set_isolation(&mut self, isolation: Isolation) {
+    fn set_isolation(&mut self, cx: &mut Context, isolation: Isolation) {
         if self.snapshot.isolation != isolation {
-            self.persist(Path::Isolation.write(Some(&isolation)));
+            cx.persist(Path::Isolation.write(Some(&isolation)));
             self.snapshot.isolation = isolation;
         }
     }
 
-    fn store_encryption(&mut self, encryption: Encryption) {
+    fn store_encryption(&mut self, cx: &mut Context, encryption: Encryption) {
         if std::mem::replace(&mut self.snapshot.encryption, encryption) != encryption {
-            self.persist(
+            cx.persist(
                 Path::Encryption.write(Some(encryption).filter(|it| *it != Encryption::default())),
             );
         }
     }
 
     /// Runs after the writes of the settings, so that no stored revision stands for one that a crash has lost.
-    fn set_revisions(&mut self, revisions: Revisions) {
+    fn set_revisions(&mut self, cx: &mut Context, revisions: Revisions) {
         self.revisions = revisions;
-        self.persist(Path::Revisions.write(Some(revisions)));
+        cx.persist(Path::Revisions.write(Some(revisions)));
         if self.is_founded {
             self.publish_settings();
-            self.publish_soon();
+            self.publish_soon(cx);
         }
     }
 
-    fn after(&self, revision: i64) -> i64 {
-        revision.saturating_add(1).max(self.wall.as_millis())
+    fn after(&self, cx: &Context, revision: i64) -> i64 {
+        revision.saturating_add(1).max(cx.wall.as_millis())
     }
 }

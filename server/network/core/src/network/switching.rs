@@ -7,7 +7,7 @@ use model::AgentId;
 use overlay::messages::Notice;
 
 use super::{Network, Timer};
-use crate::{Apps, Effect, Encryption};
+use crate::{Apps, Context, Encryption};
 
 /// Long enough for the balancers to have reported to a new leader.
 const SURVEY_INTERVAL: Duration = Duration::from_secs(60);
@@ -26,13 +26,13 @@ impl Network {
         self.able.iter_mut().for_each(|all| all.extend([agent.clone()]));
     }
 
-    pub(super) fn plan_survey(&mut self) {
+    pub(super) fn plan_survey(&mut self, cx: &mut Context) {
         if self.able.is_some() {
-            self.timers.arm(self.now + SURVEY_INTERVAL, Timer::Survey);
+            cx.timers.arm(cx.now + SURVEY_INTERVAL, Timer::Survey);
         }
     }
 
-    pub(super) fn survey(&mut self, apps: &dyn Apps) {
+    pub(super) fn survey(&mut self, cx: &mut Context, apps: &dyn Apps) {
         let has_chosen =
             self.revisions.encryption > 0 || self.snapshot.encryption != Encryption::default();
         self.able.take_if(|_| has_chosen);
@@ -46,14 +46,14 @@ impl Network {
             tracing::info!(
                 "all agents can encrypt the cluster's network, so it switches; `ekiden network decrypt` undoes that"
             );
-            return self.encrypt(true, apps);
+            return self.encrypt(cx, true, apps);
         }
         if !others.is_empty() {
-            self.effects.push(Effect::JoinRole);
+            cx.join_role();
         }
         for agent in others {
-            self.tell(agent, Notice::Survey);
+            cx.send(agent, Notice::Survey);
         }
-        self.plan_survey();
+        self.plan_survey(cx);
     }
 }

@@ -6,7 +6,8 @@ use std::time::Duration;
 use model::{Instant, TaskId};
 
 use super::Network;
-use crate::Effect;
+use crate::Context;
+use crate::Event;
 
 /// How long a kill waits for an agent that is slow or has just died.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -26,21 +27,20 @@ impl Network {
     }
 
     /// Runs when the map is up to date.
-    pub(super) fn end_withdrawals(&mut self) {
+    pub(super) fn end_withdrawals(&mut self, cx: &mut Context) {
         let (feed, agents) = (&self.feed, &self.agents);
         let Withdrawals { unpublished, published } = &mut self.withdrawals;
-        published
-            .extend(unpublished.drain(..).map(|it| (it, feed.revision(), self.now + PATIENCE)));
+        published.extend(unpublished.drain(..).map(|it| (it, feed.revision(), cx.now + PATIENCE)));
         let members = agents.iter().filter(|(id, _)| feed.map().subnet_of(id).is_some());
         let followers = members.map(|(_, it)| it).filter(|it| !it.is_mute);
         let slowest = followers.map(|it| feed.progress(it.position)).min().unwrap_or(u64::MAX);
         let is_over =
-            |(_, revision, until): &&(_, u64, Instant)| *revision <= slowest || *until <= self.now;
+            |(_, revision, until): &&(_, u64, Instant)| *revision <= slowest || *until <= cx.now;
         let over: Vec<_> =
             published.drain(..published.iter().take_while(is_over).count()).collect();
         if !published.is_empty() {
-            self.publish_soon();
+            self.publish_soon(cx);
         }
-        self.effects.extend(over.into_iter().map(|(task, ..)| Effect::Withdrawn(task)));
+        cx.emit_all(over.into_iter().map(|(task, ..)| Event::Withdrawn(task)));
     }
 }

@@ -1,16 +1,13 @@
-//! What every step may read or ask for: the time, randomness, the subscription, timers and effects.
-
-use std::time::Duration;
+//! What every step may read: the settings, randomness and the subscription.
 
 use matching::entropy::Entropy;
-use model::{AgentId, FrameworkId, InstanceId, Instant, Timestamp, VolumePath};
-use runtime::Deadlines;
+use model::{AgentId, FrameworkId, InstanceId, Instant, VolumePath};
 
-use crate::{Effect, Settings};
+use crate::Settings;
 
 /// What to check when a timer fires. A stale timer has no effect.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Timer {
+pub enum Timer {
     /// Offers may no longer be needed just to see what is reserved.
     Scan,
     /// No offer may have shown the set with this label in time.
@@ -35,10 +32,6 @@ pub(crate) enum Timer {
 pub(crate) struct Environment {
     pub(crate) settings: Settings,
     pub(crate) entropy: Entropy,
-    pub(crate) now: Instant,
-    pub(crate) wall: Timestamp,
-    pub(crate) timers: Deadlines<Timer>,
-    pub(crate) effects: Vec<Effect>,
     /// The framework's id, while it is subscribed.
     pub(crate) framework: Option<FrameworkId>,
     pub(crate) connected_at: Instant,
@@ -46,24 +39,6 @@ pub(crate) struct Environment {
 
 impl Environment {
     pub(crate) fn new(settings: Settings, seed: u128) -> Self {
-        Self {
-            settings,
-            entropy: Entropy::new(seed),
-            now: Instant::ZERO,
-            wall: Timestamp::default(),
-            timers: Deadlines::default(),
-            effects: Vec::new(),
-            framework: None,
-            connected_at: Instant::ZERO,
-        }
-    }
-
-    pub(crate) const fn is_connected(&self) -> bool {
-        self.framework.is_some()
-    }
-
-    pub(crate) fn wall_after(&self, time: Duration) -> Timestamp {
-        let millis = i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
-        Timestamp::from_millis(self.wall.as_millis().saturating_add(millis))
+        Self { settings, entropy: Entropy::new(seed), framework: None, connected_at: Instant::ZERO }
     }
 }

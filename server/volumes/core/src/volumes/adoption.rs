@@ -9,13 +9,14 @@ use model::content::messages::Slot;
 use model::{AppId, Role, TaskId, VolumePath};
 
 use crate::own::FIRST_SIZE;
-use crate::{NewVolume, Volumes};
+use crate::{Context, NewVolume, Volumes};
 
 impl Volumes {
     /// Gives each of `slots`, which come with their hosts, the number of an instance of `app`. The tasks of the app have the
     /// numbers in `held`. Returns the number of each task that has a slot.
     pub fn adopt_slots(
         &mut self,
+        cx: &mut Context,
         app: &AppId,
         role: &Role,
         mut slots: Vec<(&str, &Slot)>,
@@ -57,6 +58,7 @@ impl Volumes {
                 tracing::info!("a folder of {app} on {host} becomes the volume {path}");
                 let (host, adopts) = (Some(host.to_owned()), Some(uuid.clone()));
                 self.store_request(
+                    cx,
                     &path,
                     Some(NewVolume { adopts, ..NewVolume::new(FIRST_SIZE, host, role.clone()) }),
                 );

@@ -18,7 +18,7 @@ use crate::affinity::{Service, meet};
 use crate::colocation::colocated;
 use crate::host_paths::{SIZE, has_lasting_files};
 use crate::parts::Timer;
-use crate::{Affinity, Effect, HostVolume, Neighbour, Owner, Site, User, Volumes};
+use crate::{Affinity, Context, Event, HostVolume, Neighbour, Owner, Site, User, Volumes};
 
 /// How long a co-location group looks for a machine on which all of it fits.
 const ROOMY: Duration = Duration::from_secs(6);
@@ -83,7 +83,7 @@ impl Volumes {
     }
 
     /// These are all services of `group` now.
-    pub fn note_group(&mut self, group: &PathId, mut neighbours: Vec<Neighbour>) {
+    pub fn note_group(&mut self, cx: &mut Context, group: &PathId, mut neighbours: Vec<Neighbour>) {
         neighbours.sort_by(|a, b| a.definition.spec.id().cmp(b.definition.spec.id()));
         let mut new = self.inventory.services(neighbours);
         if new.iter().all(|it| it.mounted.is_empty() && it.namespace == *it.spec().id()) {
@@ -95,8 +95,8 @@ impl Volumes {
         }
         let present = BTreeSet::from_iter(new.iter().map(|it| it.spec().id()));
         for gone in old.iter().map(|it| it.spec().id()).filter(|it| !present.contains(it)) {
-            self.set_affinity(gone, None, false);
-            self.set_host_paths(gone, Vec::new());
+            self.set_affinity(cx, gone, None, false);
+            self.set_host_paths(cx, gone, Vec::new());
         }
         for host in old.iter().filter_map(|member| member.spec().guest_of()) {
             self.affinities.guests.remove(&host);
@@ -113,15 +113,16 @@ impl Volumes {
         } else {
             self.affinities.groups.insert(group.clone(), new.into());
         }
-        self.review_group(group);
+        self.review_group(cx, group);
         if has_other_paths {
-            self.review_readers();
+            self.review_readers(cx);
         }
     }
 
     /// Finds machines among `offers` for those of `waiting` that need one. `usable` are all machines that take tasks.
     pub fn place_waiting(
         &mut self,
+        cx: &mut Context,
         mut waiting: Vec<AppId>,
         offers: &[Offer],
         usable: &dyn Fn() -> Vec<Site>,
@@ -141,9 +142,9 @@ impl Volumes {
         }
         let usable = if by_group.is_empty() { Vec::new() } else { usable() };
         for (group, waiting) in by_group {
-            self.refresh_group(&group);
-            while self.place_next(&group, &waiting, offers, &usable) {
-                self.review_group(&group);
+            self.refresh_group(cx, &group);
+            while self.place_next(cx, &group, &waiting, offers, &usable) {
+                self.review_group(cx, &group);
             }
         }
     }
@@ -155,6 +156,7 @@ impl Volumes {
     /// Finds a machine for one writer of each set of `group` in which a service waits. Returns whether it has found any.
     fn place_next(
         &mut self,
+        cx: &mut Context,
         group: &PathId,
         waiting: &BTreeSet<AppId>,
         offers: &[Offer],
@@ -169,9 +171,9 @@ impl Volumes {
                 .filter(|member| !member.written.is_empty())
                 .min_by_key(|member| !waits(member));
             if let Some(&writer) = writer.filter(|_| undecided().any(|member| waits(member)))
-                && let Some(site) = self.choose_site(writer, &together, offers, usable)
+                && let Some(site) = self.choose_site(cx, writer, &together, offers, usable)
             {
-                has_chosen |= self.claim_paths(writer, &site);
+                has_chosen |= self.claim_paths(cx, writer, &site);
             }
         }
         has_chosen
@@ -216,35 +218,35 @@ impl Volumes {
     }
 
     /// Reviews the groups whose volumes have changed. Returns whether there were any.
-    pub(super) fn review_due_groups(&mut self) -> bool {
+    pub(super) fn review_due_groups(&mut self, cx: &mut Context) -> bool {
         let due = std::mem::take(&mut self.affinities.due);
         for group in &due {
-            self.refresh_group(group);
-            self.review_group(group);
+            self.refresh_group(cx, group);
+            self.review_group(cx, group);
         }
         if !due.is_empty() {
-            self.review_readers();
+            self.review_readers(cx);
         }
         !due.is_empty()
     }
 
     /// The volumes of its members may have been made or moved since it was noted.
-    fn refresh_group(&mut self, group: &PathId) {
+    fn refresh_group(&mut self, cx: &mut Context, group: &PathId) {
         let members = self.affinities.groups.get(group).into_iter().flat_map(|it| it.iter());
         let neighbours = members.map(|it| it.known.clone()).collect();
-        self.note_group(group, neighbours);
+        self.note_group(cx, group, neighbours);
     }
 
     /// Requests the volumes that need no offer, and gives each member its machine.
-    fn review_group(&mut self, group: &PathId) {
+    fn review_group(&mut self, cx: &mut Context, group: &PathId) {
         let members = self.affinities.members(group);
         for together in colocated(&members) {
             let writers = || together.iter().filter(|it| !it.written.is_empty());
-            writers().for_each(|it| self.inherit_paths(it));
+            writers().for_each(|it| self.inherit_paths(cx, it));
             // What one writer gets can decide for an earlier one.
             for writer in writers().chain(writers()) {
                 if let Some(site) = self.evident_site(writer, &together) {
-                    self.claim_paths(writer, &site);
+                    self.claim_paths(cx, writer, &site);
                 }
             }
             for member in &together {
@@ -258,18 +260,18 @@ impl Volumes {
                     demand: None,
                     tree: None,
                 });
-                self.set_host_paths(spec.id(), mounts.collect());
-                self.set_affinity(spec.id(), affinity, !member.known.is_job);
+                self.set_host_paths(cx, spec.id(), mounts.collect());
+                self.set_affinity(cx, spec.id(), affinity, !member.known.is_job);
             }
         }
     }
 
     /// Reviews the groups that may read the paths of others.
-    fn review_readers(&mut self) {
+    fn review_readers(&mut self, cx: &mut Context) {
         let reads = |it: &Service| it.written.is_empty() && !it.mounted.is_empty();
         let groups = self.affinities.groups.iter().filter(|(_, all)| all.iter().any(reads));
         for group in Vec::from_iter(groups.map(|(it, _)| it.clone())) {
-            self.review_group(&group);
+            self.review_group(cx, &group);
         }
     }
 
@@ -327,6 +329,7 @@ impl Volumes {
 
     fn choose_site(
         &mut self,
+        cx: &mut Context,
         writer: &Service,
         together: &[&Service],
         offers: &[Offer],
@@ -337,7 +340,7 @@ impl Volumes {
             attributes: Arc::clone(&it.attributes),
         });
         let mut open =
-            Vec::from_iter(offers.iter().filter(|it| !self.avoids(it) && site(it).suits(spec)));
+            Vec::from_iter(offers.iter().filter(|it| !self.avoids(cx, it) && site(it).suits(spec)));
         let volumes = [&writer].into_iter().chain(together).filter_map(|it| it.volume.clone());
         let foreign = together.iter().flat_map(|it| self.inventory.foreign_volumes(it));
         let foreign = foreign.filter(|it| usable.iter().any(|own| own.host == it.host));
@@ -358,11 +361,11 @@ impl Volumes {
         }
         open.retain(|offer| fitting.iter().all(|it| site(offer).suits(it.spec())));
         open.sort_by_cached_key(|it| std::cmp::Reverse(it.resources.unreserved().mem()));
-        let since = *self.affinities.searches.entry(spec.id().clone()).or_insert(self.env.now);
+        let since = *self.affinities.searches.entry(spec.id().clone()).or_insert(cx.now);
         if let Some(roomy) = open.iter().copied().find(|it| self.holds(&fitting, it)) {
             return Some(site(roomy));
-        } else if self.env.now < since + ROOMY {
-            self.env.timers.arm(since + ROOMY, Timer::Colocation);
+        } else if cx.now < since + ROOMY {
+            cx.timers.arm(since + ROOMY, Timer::Colocation);
             return None;
         }
         open.into_iter().find(|it| self.holds(&[writer], it)).map(site)
@@ -413,7 +416,7 @@ impl Volumes {
         true
     }
 
-    fn set_host_paths(&mut self, id: &AppId, host_paths: Vec<Mount>) {
+    fn set_host_paths(&mut self, cx: &mut Context, id: &AppId, host_paths: Vec<Mount>) {
         if host_paths.is_empty() {
             self.affinities.host_paths.remove(id);
         } else {
@@ -421,11 +424,17 @@ impl Volumes {
         }
         let known = self.inventory.users.get(id).filter(|it| it.host_paths != host_paths);
         if let Some(old) = known.cloned() {
-            self.change_user(id, &old, User { host_paths, ..User::clone(&old) });
+            self.change_user(cx, id, &old, User { host_paths, ..User::clone(&old) });
         }
     }
 
-    fn set_affinity(&mut self, id: &AppId, affinity: Option<Affinity>, is_app: bool) {
+    fn set_affinity(
+        &mut self,
+        cx: &mut Context,
+        id: &AppId,
+        affinity: Option<Affinity>,
+        is_app: bool,
+    ) {
         if self.inventory.affinity_of(id) == affinity.as_ref() {
             return;
         }
@@ -434,7 +443,7 @@ impl Volumes {
             None => self.inventory.affinities.remove(id),
         };
         self.affinities.searches.remove(id);
-        self.env.effects.push(Effect::WantOffers);
-        self.env.effects.extend(is_app.then(|| Effect::Changed(id.clone())));
+        cx.want_offers();
+        cx.emit_all(is_app.then(|| Event::Changed(id.clone())));
     }
 }

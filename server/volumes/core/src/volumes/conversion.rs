@@ -12,33 +12,33 @@ use wire::volumes::Reason;
 use crate::copies::{Copies, Series};
 use crate::records::{self, Path};
 use crate::set::PART;
-use crate::{Disk, Effect, Owner, VolumeSet, Volumes};
+use crate::{Context, Disk, Event, Owner, VolumeSet, Volumes};
 
 impl Volumes {
-    pub(super) fn announce_convertible(&mut self) {
+    pub(super) fn announce_convertible(&mut self, cx: &mut Context) {
         let apps = self.apps.ids().filter(|it| self.is_convertible(it)).cloned();
-        self.env.effects.extend(Vec::from_iter(apps.map(Effect::Changed)));
+        cx.emit_all(Vec::from_iter(apps.map(Event::Changed)));
     }
 
     pub(super) fn is_convertible(&self, app: &AppId) -> bool {
         self.apps.get(app).is_some_and(|it| it.spec.with_named_volumes().is_some())
     }
 
-    pub(super) fn store_alias(&mut self, app: &AppId) {
+    pub(super) fn store_alias(&mut self, cx: &mut Context, app: &AppId) {
         if self.inventory.aliases.insert(app.clone()).is_none() {
-            self.persist(records::put_alias(app));
+            cx.persist(records::put_alias(app));
         }
     }
 
     /// Gives the volumes of `app` names, if it is from a compose file and nothing is in the way.
-    pub(super) fn convert(&mut self, app: &AppId) {
+    pub(super) fn convert(&mut self, cx: &mut Context, app: &AppId) {
         let Some(definition) = self.apps.get(app).filter(|it| it.spec.is_resident()) else {
             return;
         };
         if definition.spec.with_named_volumes().is_none() {
             // Another kind of app may have got the id of one that was converted.
             if self.inventory.aliases.remove(app).is_some() {
-                self.persist(Path::Alias(app.clone()).delete());
+                cx.persist(Path::Alias(app.clone()).delete());
             }
             return;
         }
@@ -56,8 +56,8 @@ impl Volumes {
                 && (it.volumes.len() == 1 || !it.copies.is_busy())
         };
         if is_free && held.len() <= 1 && held.iter().all(is_calm) && !self.awaits_data(app) {
-            self.store_alias(app);
-            held.iter().for_each(|it| self.split(it));
+            self.store_alias(cx, app);
+            held.iter().for_each(|it| self.split(cx, it));
         }
     }
 
@@ -81,7 +81,7 @@ impl Volumes {
     }
 
     /// Makes each volume of an app's set a set of its own, under its name in the app's group.
-    pub(super) fn split(&mut self, whole: &VolumeSet) {
+    pub(super) fn split(&mut self, cx: &mut Context, whole: &VolumeSet) {
         let protection = self.inventory.protection_of(&whole.owner);
         for mut part in parts_of(whole).into_iter().rev() {
             if part.label != whole.label && self.sets.get(&part.label).is_some() {
@@ -93,11 +93,11 @@ impl Volumes {
                 whole.host,
                 part.owner
             );
-            part.instance = self.new_label(&part.owner);
+            part.instance = self.new_label(cx, &part.owner);
             if part.is_held() && !self.has_vacancy(&part.owner) {
-                part.lifecycle = self.kept(Reason::Lost);
+                part.lifecycle = self.kept(cx, Reason::Lost);
             } else if part.is_held() {
-                self.store_protection(&part.owner, protection);
+                self.store_protection(cx, &part.owner, protection);
             }
             if whole.disk.conflict.is_some() {
                 // The disk knows more than the record, and has to be read again under the new name.
@@ -107,12 +107,12 @@ impl Volumes {
                     conflict: None,
                     ..part.disk
                 };
-                self.store_unrevised(part);
+                self.store_unrevised(cx, part);
             } else {
-                self.store(part);
+                self.store(cx, part);
             }
         }
-        self.scan_offers();
+        self.scan_offers(cx);
     }
 }
 

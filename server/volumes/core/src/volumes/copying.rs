@@ -26,7 +26,7 @@ use wire::volumes::{Activity, Reason};
 
 use crate::copies::{Copies, Lease, Observation, Purpose};
 use crate::parts::Timer;
-use crate::{Attachment, Effect, Owner, VolumeSet, Volumes};
+use crate::{Attachment, Context, Event, Owner, VolumeSet, Volumes};
 
 /// A job fails once its agent has been silent for so long.
 const JOB_PATIENCE: Duration = Duration::from_secs(30);
@@ -132,10 +132,10 @@ impl Volumes {
     }
 
     /// Takes a step with one set or one name that needs that. Returns whether there was one.
-    pub fn reconcile_next(&mut self) -> bool {
-        self.copying.due.pop_first().inspect(|label| self.reconcile_set(label)).is_some()
-            || self.creation.due.pop_first().inspect(|path| self.review_name(path)).is_some()
-            || self.review_due_groups()
+    pub fn reconcile_next(&mut self, cx: &mut Context) -> bool {
+        self.copying.due.pop_first().inspect(|label| self.reconcile_set(cx, label)).is_some()
+            || self.creation.due.pop_first().inspect(|path| self.review_name(cx, path)).is_some()
+            || self.review_due_groups(cx)
     }
 
     /// Whether an instance may have been paused for a snapshot after `time`.
@@ -158,19 +158,19 @@ impl Volumes {
             .collect()
     }
 
-    fn reconcile_set(&mut self, label: &InstanceId) {
+    fn reconcile_set(&mut self, cx: &mut Context, label: &InstanceId) {
         let set = self.set(label);
         let case = self.copying.case(label);
         let (job, agents) = (case.job.take(), std::mem::take(&mut case.agents));
         if let Some(set) = &set {
-            self.advance_copies(set);
+            self.advance_copies(cx, set);
         }
         let set = self.set(label);
         let is_watched = set.as_deref().filter(|it| self.is_watched(it));
         let case = self.copying.case(label);
         case.agents.extend(is_watched.map(|it| it.agent.clone()));
         let (wanted, concerned) = (case.job.clone(), case.agents.clone());
-        self.update_channels(label, &agents, &concerned, job != wanted);
+        self.update_channels(cx, label, &agents, &concerned, job != wanted);
         if job.is_some()
             && job != wanted
             && let Some(set) = &set
@@ -181,11 +181,11 @@ impl Volumes {
                 .iter()
                 .for_each(|it| self.copying.wake(it.label.clone()));
         }
-        self.observe_copies(label, set.as_deref());
-        self.review_gate(label);
+        self.observe_copies(cx, label, set.as_deref());
+        self.review_gate(cx, label);
         let is_moving = set.as_ref().is_some_and(|it| it.copies.is_moving());
         if std::mem::replace(&mut self.copying.case(label).is_moving, is_moving) && !is_moving {
-            self.env.effects.push(Effect::MoveEnded(label.clone()));
+            cx.emit(Event::MoveEnded(label.clone()));
         }
         if set.is_none_or(|it| it.copies.is_empty())
             && concerned.is_empty()
@@ -196,18 +196,18 @@ impl Volumes {
     }
 
     /// Takes at most one step. A step that changes the record makes the set due again.
-    fn advance_copies(&mut self, set: &VolumeSet) {
-        if self.advance_lease(set) {
+    fn advance_copies(&mut self, cx: &mut Context, set: &VolumeSet) {
+        if self.advance_lease(cx, set) {
             return;
         }
         match &set.copies.transfer {
             // What was asked for first comes first.
-            _ if set.copies.is_busy() => self.advance_series(set),
-            Some(transfer) => self.advance_transfer(set, transfer),
-            None if self.advance_export(set) => {}
-            None if self.begin_due_listing(set) || set.doubt().is_some() => {}
-            None if self.begin_due_transfer(set) || self.begin_due_check(set) => {}
-            None => self.begin_due_snapshot(set),
+            _ if set.copies.is_busy() => self.advance_series(cx, set),
+            Some(transfer) => self.advance_transfer(cx, set, transfer),
+            None if self.advance_export(cx, set) => {}
+            None if self.begin_due_listing(cx, set) || set.doubt().is_some() => {}
+            None if self.begin_due_transfer(cx, set) || self.begin_due_check(cx, set) => {}
+            None => self.begin_due_snapshot(cx, set),
         }
     }
 
@@ -221,8 +221,8 @@ impl Volumes {
                 && self.inventory.attachment(set).is_some_and(Attachment::waits_for_launch))
     }
 
-    fn observe_copies(&mut self, label: &InstanceId, set: Option<&VolumeSet>) {
-        let (now, job) = (self.env.now, self.copying.case(label).job.clone());
+    fn observe_copies(&mut self, cx: &Context, label: &InstanceId, set: Option<&VolumeSet>) {
+        let (now, job) = (cx.now, self.copying.case(label).job.clone());
         let status =
             job.and_then(|(agent, job)| self.copying.channels.status(&agent, &job.id).cloned());
         let case = self.copying.case(label);
@@ -234,7 +234,7 @@ impl Volumes {
         };
         let seen = set.map(|set| Observation {
             percent: if let Some(Status::Running(percent)) = status { percent } else { None },
-            is_silent: self.is_fenced(&set.agent),
+            is_silent: self.is_fenced(cx, &set.agent),
             is_in_the_way: self.is_in_the_way(set),
         });
         match seen.filter(|it| *it != Observation::default()) {
@@ -246,21 +246,22 @@ impl Volumes {
     /// Wants `job` of `agent`, and returns its result once there is one.
     fn pursue(
         &mut self,
+        cx: &mut Context,
         label: &InstanceId,
         (agent, host): (&AgentId, &str),
         job: Job,
     ) -> Option<Result<Outcome, String>> {
         let job = Job { host_paths: self.host_paths_for(label, &job), ..job };
         if !job.host_paths.is_empty() && self.inspections.fitness(agent).is_none() {
-            return self.await_fitness(label, (agent, host));
+            return self.await_fitness(cx, label, (agent, host));
         }
-        let (now, status) = (self.env.now, self.copying.channels.status(agent, &job.id));
+        let (now, status) = (cx.now, self.copying.channels.status(agent, &job.id));
         let is_at_work = matches!(status, Some(Status::Running(Some(_)) | Status::Pausing));
         let ended = match status {
             Some(Status::Ended(result)) => {
                 Some(result.clone().map_err(|problem| format!("{host}: {problem}")))
             }
-            _ if self.silence_of(agent) >= JOB_PATIENCE => Some(Err(silent(host))),
+            _ if self.silence_of(cx, agent) >= JOB_PATIENCE => Some(Err(silent(host))),
             Some(Status::Running(_) | Status::Pausing) | None => None,
         };
         let case = self.copying.case(label);
@@ -276,6 +277,7 @@ impl Volumes {
     /// An agent of 0.32.0 would copy the empty folder of a volume in place of its path, so each is asked first.
     fn await_fitness(
         &mut self,
+        cx: &mut Context,
         label: &InstanceId,
         (agent, host): (&AgentId, &str),
     ) -> Option<Result<Outcome, String>> {
@@ -283,55 +285,67 @@ impl Volumes {
             return Some(Err(format!(
                 "the agent {host} cannot copy a path of its machine; upgrade it"
             )));
-        } else if self.silence_of(agent) >= JOB_PATIENCE {
+        } else if self.silence_of(cx, agent) >= JOB_PATIENCE {
             return Some(Err(silent(host)));
         }
-        self.inspect(agent, None);
+        self.inspect(cx, agent, None);
         self.copying.case(label).agents.insert(agent.clone());
-        self.env.timers.arm_by(self.env.now + FITNESS_POLL, Timer::Copies(label.clone()));
+        cx.timers.arm_by(cx.now + FITNESS_POLL, Timer::Copies(label.clone()));
         None
     }
 
     /// For how long an agent has worked on the job that [`Self::pursue`] has just seen end.
-    fn work_time(&mut self, label: &InstanceId) -> Duration {
+    fn work_time(&mut self, cx: &Context, label: &InstanceId) -> Duration {
         let since = self.copying.case(label).working_since.take();
-        since.map_or(Duration::ZERO, |(_, since)| self.env.now.duration_since(since))
+        since.map_or(Duration::ZERO, |(_, since)| cx.now.duration_since(since))
     }
 
     /// Takes offers for `time`, counted from the first call. Returns whether that is over.
-    fn has_searched(&mut self, label: &InstanceId, time: Duration) -> bool {
-        let known = self.copying.case(label).searches_since.filter(|_| self.env.is_connected());
-        let since = known.unwrap_or(self.env.now);
+    fn has_searched(&mut self, cx: &mut Context, label: &InstanceId, time: Duration) -> bool {
+        let known = self.copying.case(label).searches_since.filter(|_| cx.is_connected);
+        let since = known.unwrap_or(cx.now);
         if known.is_none() {
-            self.scan_offers();
+            self.scan_offers(cx);
         }
         self.copying.case(label).searches_since = Some(since);
-        if since + time > self.env.now {
-            self.env.timers.arm_by(since + time, Timer::Copies(label.clone()));
+        if since + time > cx.now {
+            cx.timers.arm_by(since + time, Timer::Copies(label.clone()));
         }
-        since + time <= self.env.now
+        since + time <= cx.now
     }
 
     /// Whether the wall clock has passed `since` by `time`. If not, the set is reconciled then.
-    fn has_waited(&mut self, label: &InstanceId, since: i64, time: Duration) -> bool {
+    fn has_waited(
+        &mut self,
+        cx: &mut Context,
+        label: &InstanceId,
+        since: i64,
+        time: Duration,
+    ) -> bool {
         // A time far in the future is from a clock that was wrong.
-        let elapsed = Duration::from_millis(self.env.wall.as_millis().abs_diff(since));
+        let elapsed = Duration::from_millis(cx.wall.as_millis().abs_diff(since));
         let left = time.saturating_sub(elapsed);
         if !left.is_zero() {
-            self.env.timers.arm_by(self.env.now + left, Timer::Copies(label.clone()));
+            cx.timers.arm_by(cx.now + left, Timer::Copies(label.clone()));
         }
         left.is_zero()
     }
 
-    fn change_copies(&mut self, set: &VolumeSet, change: impl FnOnce(&mut Copies)) {
+    fn change_copies(
+        &mut self,
+        cx: &mut Context,
+        set: &VolumeSet,
+        change: impl FnOnce(&mut Copies),
+    ) {
         let mut changed = set.clone();
         change(Arc::make_mut(&mut changed.copies));
-        self.store(changed);
+        self.store(cx, changed);
     }
 
     /// Like [`Self::change_copies`], and notes how a kind of work has ended.
     fn conclude(
         &mut self,
+        cx: &mut Context,
         set: &VolumeSet,
         of: Activity,
         problem: Option<String>,
@@ -341,9 +355,9 @@ impl Volumes {
         if let Some(problem) = &problem {
             tracing::warn!("the volumes of {} have a problem ({of:?}): {problem}", set.instance);
         }
-        let (wall, case) = (self.env.wall, self.copying.case(&set.label));
+        let (wall, case) = (cx.wall, self.copying.case(&set.label));
         (case.searches_since, case.rejections, case.refusal) = Default::default();
-        self.change_copies(set, |copies| {
+        self.change_copies(cx, set, |copies| {
             copies.problems.remove(&of);
             copies.problems.extend(problem.map(|it| (of, (wall, it))));
             change(copies);

@@ -22,7 +22,7 @@ use crate::parts::Timer;
 use crate::records::{self, Path};
 use crate::reservation::Reserved;
 use crate::{
-    Affinity, Effect, LocalVolume, NewVolume, Owner, User, VolumeRefusal, VolumeSet, Volumes,
+    Affinity, Context, LocalVolume, NewVolume, Owner, User, VolumeRefusal, VolumeSet, Volumes,
     role_within,
 };
 
@@ -53,6 +53,7 @@ impl Volumes {
     /// A person wants a volume made, or grown.
     pub(super) fn request(
         &mut self,
+        cx: &mut Context,
         path: &VolumePath,
         wanted: NewVolume,
     ) -> Result<(), VolumeRefusal> {
@@ -69,16 +70,21 @@ impl Volumes {
         if self.inventory.requested.get(path).is_some_and(|it| it.adopts.is_some()) {
             return Err(VolumeRefusal::Unplaced(path.clone()));
         }
-        self.store_request(path, Some(wanted));
+        self.store_request(cx, path, Some(wanted));
         Ok(())
     }
 
-    pub(super) fn store_request(&mut self, path: &VolumePath, wanted: Option<NewVolume>) {
+    pub(super) fn store_request(
+        &mut self,
+        cx: &mut Context,
+        path: &VolumePath,
+        wanted: Option<NewVolume>,
+    ) {
         if let Some(wanted) = wanted {
-            self.persist(records::put_request(path, &wanted));
+            cx.persist(records::put_request(path, &wanted));
             self.inventory.requested.insert(path.clone(), wanted);
         } else if self.inventory.requested.remove(path).is_some() {
-            self.persist(Path::Request(path.clone()).delete());
+            cx.persist(Path::Request(path.clone()).delete());
         }
         self.index_host_volume(path);
         self.creation.searches.remove(path);
@@ -86,10 +92,10 @@ impl Volumes {
     }
 
     /// Decides whether a name needs disk.
-    pub(super) fn review_name(&mut self, path: &VolumePath) {
+    pub(super) fn review_name(&mut self, cx: &mut Context, path: &VolumePath) {
         let (held, request) = (self.inventory.held_by(path), self.inventory.requested.get(path));
         if held.zip(request).is_some_and(|(set, it)| set.is_confirmed && !lacks(set, it.size)) {
-            return self.store_request(path, None);
+            return self.store_request(cx, path, None);
         }
         let users = self.inventory.users_of(&path.into());
         // The task of an instance may be from a definition without this volume.
@@ -111,28 +117,28 @@ impl Volumes {
                 .or_else(|| active.map(|it| role_within(it.spec.role()))),
         });
         let Some(role) = role else { return drop(self.creation.searches.remove(path)) };
-        self.env.effects.push(Effect::WantOffers);
+        cx.want_offers();
         if self.creation.searches.get(path).is_none_or(|it| it.role != role) {
             self.scan.add_roles([role.clone()]);
-            self.creation.searches.insert(
-                path.clone(),
-                Search { since: self.env.now, role, declined: BTreeSet::new() },
-            );
-            self.env.timers.arm(self.env.now + NEARBY, Timer::Placing(path.clone()));
+            self.creation
+                .searches
+                .insert(path.clone(), Search { since: cx.now, role, declined: BTreeSet::new() });
+            cx.timers.arm(cx.now + NEARBY, Timer::Placing(path.clone()));
         }
     }
 
-    pub(super) fn widen_search(&mut self, path: VolumePath) {
+    pub(super) fn widen_search(&mut self, cx: &mut Context, path: VolumePath) {
         let Some(search) = self.creation.searches.get(&path) else { return };
-        self.env.effects.push(Effect::WantOffers);
-        if search.since + ROOMY > self.env.now || self.awaits_data(&path) {
-            self.env.timers.arm(self.env.now + NEARBY, Timer::Placing(path));
+        cx.want_offers();
+        if search.since + ROOMY > cx.now || self.awaits_data(&path) {
+            cx.timers.arm(cx.now + NEARBY, Timer::Placing(path));
         }
     }
 
     /// Gives disk to the names that need some. Adds the operations for that, and applies them to `offers`.
     pub(super) fn place_names(
         &mut self,
+        cx: &mut Context,
         role: &Role,
         offers: &mut [Offer],
         operations: &mut BTreeMap<OfferId, Vec<Operation>>,
@@ -147,10 +153,10 @@ impl Volumes {
             let placed = match self.inventory.held_by(&path).cloned() {
                 Some(set) => offers
                     .iter_mut()
-                    .find_map(|it| Some((self.grow(&set, &demand, it)?, it.id.clone()))),
-                None => self.choose_agent(&path, offers, &mut siblings).and_then(|at| {
+                    .find_map(|it| Some((self.grow(cx, &set, &demand, it)?, it.id.clone()))),
+                None => self.choose_agent(cx, &path, offers, &mut siblings).and_then(|at| {
                     let (offer, owner) = (&mut offers[at], Owner::from(&path));
-                    let operations = self.create(&path, &demand, offer)?;
+                    let operations = self.create(cx, &path, &demand, offer)?;
                     if self.inventory.linked_sets(&owner).is_empty() {
                         siblings.add(&self.inventory, &owner, &offer.agent);
                     }
@@ -167,6 +173,7 @@ impl Volumes {
     /// The position of the offer on which a new volume is made.
     fn choose_agent(
         &mut self,
+        cx: &Context,
         path: &VolumePath,
         offers: &[Offer],
         siblings: &mut Siblings,
@@ -210,7 +217,8 @@ impl Volumes {
         let siblings = siblings.of(&self.inventory, &owner);
         let (nearby, spread) =
             (self.preferred_agents(path, &siblings), self.inventory.spread_beside(path));
-        let mut open = Vec::from_iter(offers.iter().enumerate().filter(|(_, it)| !self.avoids(it)));
+        let mut open =
+            Vec::from_iter(offers.iter().enumerate().filter(|(_, it)| !self.avoids(cx, it)));
         open.sort_by_cached_key(|(_, it)| {
             (
                 siblings.get(&it.agent).copied(),
@@ -218,7 +226,7 @@ impl Volumes {
                 std::cmp::Reverse(it.resources.unreserved().disk()),
             )
         });
-        let waited = self.env.now.duration_since(self.creation.searches.get(path)?.since);
+        let waited = cx.now.duration_since(self.creation.searches.get(path)?.since);
         for need in [Need::All].into_iter().chain((waited >= ROOMY).then_some(Need::Least)) {
             for (at, offer) in &open {
                 let fits = without_disks(offer, &demands)
@@ -272,6 +280,7 @@ impl Volumes {
 
     fn create(
         &mut self,
+        cx: &mut Context,
         path: &VolumePath,
         demand: &Persistent,
         offer: &mut Offer,
@@ -280,9 +289,9 @@ impl Volumes {
         let (adopted, folder) =
             wanted.map(|it| (it.adopts.clone(), it.folder.clone())).unwrap_or_default();
         let incarnation = (adopted.is_some() || folder.is_some()).into();
-        let (set, operations) = self.reserve_name(path, demand, adopted, offer)?;
+        let (set, operations) = self.reserve_name(cx, path, demand, adopted, offer)?;
         tracing::info!("making the volume {path} on {}", set.host);
-        self.protect_by_default(&set.owner);
+        self.protect_by_default(cx, &set.owner);
         // Restored masters then know what has taken the place of a volume whose disk may never have been told.
         let earlier = self.inventory.of(path).filter(|it| {
             (it.is_given_up && path.instance().is_some())
@@ -290,13 +299,14 @@ impl Volumes {
         });
         let last = earlier.max_by_key(|it| it.lineage.generation);
         let lineage = last.map(|it| self.successor_of(it)).unwrap_or_default();
-        self.store(VolumeSet { incarnation, lineage, folder, ..set });
+        self.store(cx, VolumeSet { incarnation, lineage, folder, ..set });
         Some(operations)
     }
 
     /// Returns a new set for a name, which is not stored yet.
     pub(super) fn reserve_name(
         &mut self,
+        cx: &Context,
         path: &VolumePath,
         demand: &Persistent,
         uuid: Option<String>,
@@ -313,7 +323,7 @@ impl Volumes {
         let volumes = vec![LocalVolume { id, name, size: disk.disk(), source }];
         let set = VolumeSet {
             volumes,
-            ..VolumeSet::new(path.into(), self.new_label(&path.into()), offer, self.env.wall)
+            ..VolumeSet::new(path.into(), self.new_label(cx, &path.into()), offer, cx.wall)
         };
         let operations = self.add_disk(&set, &disk, offer)?;
         Some((set, operations))
@@ -321,6 +331,7 @@ impl Volumes {
 
     fn grow(
         &mut self,
+        cx: &mut Context,
         set: &Arc<VolumeSet>,
         demand: &Persistent,
         offer: &mut Offer,
@@ -333,7 +344,7 @@ impl Volumes {
         let more = disks::growth(demand, volume, &offer.resources.unreserved())?;
         volume.size = volume.size.saturating_add(more.disk());
         let operations = self.add_disk(&set, &more, offer)?;
-        self.store(set);
+        self.store(cx, set);
         Some(operations)
     }
 

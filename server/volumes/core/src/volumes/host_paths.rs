@@ -16,8 +16,8 @@ use crate::affinity::Service;
 use crate::colocation::colocated;
 use crate::host_paths::SIZE;
 use crate::{
-    CopyChange, CopyRefusal, HostFolder, HostVolume, NewVolume, Owner, ROLE, Refusal, Rename, Site,
-    VolumeChange, VolumeRefusal, VolumeSet, Volumes,
+    Context, CopyChange, CopyRefusal, HostFolder, HostVolume, NewVolume, Owner, ROLE, Refusal,
+    Rename, Site, VolumeChange, VolumeRefusal, VolumeSet, Volumes,
 };
 
 /// Keeps a record small. Further writers find the volume by its path.
@@ -33,16 +33,18 @@ impl Volumes {
     }
 
     /// Sees to it that all that `writer` writes to on `site` is in a volume. Returns whether it has requested any.
-    pub(super) fn claim_paths(&mut self, writer: &Service, site: &Site) -> bool {
+    pub(super) fn claim_paths(&mut self, cx: &mut Context, writer: &Service, site: &Site) -> bool {
         let (spec, mut has_requested) = (writer.spec(), false);
         for path in &writer.written {
             match self.inventory.host_volumes.of_writer(spec, path, &site.host).cloned() {
-                None => has_requested |= self.request_host_volume(spec.id(), site, path.clone()),
+                None => {
+                    has_requested |= self.request_host_volume(cx, spec.id(), site, path.clone())
+                }
                 // One-off jobs come and go, and would each leave their name.
                 Some(volume) if writer.known.is_job || volume.host != site.host => {}
                 Some(volume) => {
-                    self.note_writer(&volume, spec.id(), true);
-                    self.note_left(&(&volume.name).into(), spec.id(), false);
+                    self.note_writer(cx, &volume, spec.id(), true);
+                    self.note_left(cx, &(&volume.name).into(), spec.id(), false);
                 }
             }
         }
@@ -51,7 +53,12 @@ impl Volumes {
 
     /// A change has given `new` constraints that rule out machines on which it has written. Once they are gone again, it
     /// must stay with its newer data.
-    pub(super) fn leave_ruled_out(&mut self, old: Option<&RunSpec>, new: &RunSpec) {
+    pub(super) fn leave_ruled_out(
+        &mut self,
+        cx: &mut Context,
+        old: Option<&RunSpec>,
+        new: &RunSpec,
+    ) {
         let Some(group) = new.id().parent().filter(|_| !new.constraints().is_empty()) else {
             return;
         };
@@ -59,30 +66,36 @@ impl Volumes {
             let all = self.inventory.host_volumes.overlapping(&group, &path).into_iter();
             let left = all.filter(|it| !it.suits(new) && old.is_none_or(|old| it.suits(old)));
             for volume in Vec::from_iter(left.cloned()) {
-                self.note_writer(&volume, new.id(), false);
-                self.note_left(&(&volume.name).into(), new.id(), true);
+                self.note_writer(cx, &volume, new.id(), false);
+                self.note_left(cx, &(&volume.name).into(), new.id(), true);
             }
         }
     }
 
     /// Keeps `id` on the machine on which it has been found to have data at `path`, unless its group has that already.
-    pub fn bind(&mut self, id: &AppId, site: &Site, path: PathBuf) {
+    pub fn bind(&mut self, cx: &mut Context, id: &AppId, site: &Site, path: PathBuf) {
         let known = id.parent().map(|it| self.inventory.host_volumes.overlapping(&it, &path));
         if !known
             .unwrap_or_default()
             .iter()
             .any(|it| it.host == site.host || it.folder.writers.contains(id))
         {
-            self.request_host_volume(id, site, path);
+            self.request_host_volume(cx, id, site, path);
         }
     }
 
-    fn request_host_volume(&mut self, writer: &AppId, site: &Site, path: PathBuf) -> bool {
+    fn request_host_volume(
+        &mut self,
+        cx: &mut Context,
+        writer: &AppId,
+        site: &Site,
+        path: PathBuf,
+    ) -> bool {
         let Some(name) = self.free_name(writer, &path) else { return false };
         tracing::info!("{writer} stays on {}, because it writes to {}", site.host, path.display());
         let writers = BTreeSet::from([writer.clone()]);
         let folder = HostFolder { path, attributes: Arc::clone(&site.attributes), writers };
-        self.store_request(&name, Some(request(&site.host, folder)));
+        self.store_request(cx, &name, Some(request(&site.host, folder)));
         true
     }
 
@@ -98,7 +111,7 @@ impl Volumes {
 
     /// A project under a new name takes over the paths that the same service has written to before it was taken down. So it
     /// waits for that machine too, and has their snapshots.
-    pub(super) fn inherit_paths(&mut self, writer: &Service) {
+    pub(super) fn inherit_paths(&mut self, cx: &mut Context, writer: &Service) {
         let (spec, id) = (writer.spec(), writer.spec().id());
         let Some(group) = id.parent() else { return };
         for path in &writer.written {
@@ -135,12 +148,12 @@ impl Volumes {
             let Some(name) = self.free_name(id, &left.folder.path) else { continue };
             let rename = Rename { from: (&left.name).into(), to: Owner::Name(name) };
             if self.inventory.can_rename(&rename) {
-                self.rename(&rename);
+                self.rename(cx, &rename);
             }
         }
     }
 
-    fn note_writer(&mut self, volume: &HostVolume, id: &AppId, writes: bool) {
+    fn note_writer(&mut self, cx: &mut Context, volume: &HostVolume, id: &AppId, writes: bool) {
         let known = &volume.folder.writers;
         if known.contains(id) == writes || (writes && known.len() >= MAX_WRITERS) {
             return;
@@ -148,16 +161,18 @@ impl Volumes {
         let folder =
             HostFolder { writers: known ^ &BTreeSet::from([id.clone()]), ..volume.folder.clone() };
         match self.inventory.held_by(&volume.name) {
-            Some(set) => self.store(VolumeSet { folder: Some(folder), ..VolumeSet::clone(set) }),
-            None => self.store_request(&volume.name, Some(request(&volume.host, folder))),
+            Some(set) => {
+                self.store(cx, VolumeSet { folder: Some(folder), ..VolumeSet::clone(set) })
+            }
+            None => self.store_request(cx, &volume.name, Some(request(&volume.host, folder))),
         }
     }
 
     /// Whether `user` may start on `agent`, as far as the volumes of its paths say.
-    pub fn has_paths_on(&self, user: &AppId, agent: &model::AgentId) -> bool {
+    pub fn has_paths_on(&self, cx: &Context, user: &AppId, agent: &model::AgentId) -> bool {
         self.affinities.host_paths_of(user).iter().all(|mount| {
             let set = mount.path(user).and_then(|it| self.inventory.held_by(&it));
-            set.is_some_and(|it| it.agent == *agent && it.is_mountable() && self.is_ready(it))
+            set.is_some_and(|it| it.agent == *agent && it.is_mountable() && self.is_ready(cx, it))
         })
     }
 
@@ -168,6 +183,7 @@ impl Volumes {
     /// If `to` is not usable, or there is no such path.
     pub fn release(
         &mut self,
+        cx: &mut Context,
         id: &PathId,
         to: Option<&str>,
         usable: &[Site],
@@ -186,19 +202,19 @@ impl Volumes {
         if all.is_empty() && to.is_none() {
             return Err(in_use);
         }
-        all.iter().for_each(|it| self.let_go(it, to));
-        self.review_due_groups();
+        all.iter().for_each(|it| self.let_go(cx, it, to));
+        self.review_due_groups(cx);
         Ok(())
     }
 
     /// The services of a path that is missing begin anew on its machine, and those of a lost one anywhere.
-    pub(super) fn go_on_without(&mut self, set: &VolumeSet) {
+    pub(super) fn go_on_without(&mut self, cx: &mut Context, set: &VolumeSet) {
         let Some(volume) = set.owner.path().and_then(|it| self.inventory.host_volume(it)).cloned()
         else {
             return;
         };
         if !self.is_out_of_reach(set) {
-            return self.let_go(&volume, Some(&volume.site()));
+            return self.let_go(cx, &volume, Some(&volume.site()));
         }
         // After an earlier wipe, another path of these services may have been requested beside this one.
         let all = self
@@ -208,23 +224,23 @@ impl Volumes {
             .filter(|it| it.host == volume.host && it.name.group() == volume.name.group());
         let unmade =
             Vec::from_iter(all.filter(|it| self.inventory.held_by(&it.name).is_none()).cloned());
-        unmade.iter().chain([&volume]).for_each(|it| self.let_go(it, None));
+        unmade.iter().chain([&volume]).for_each(|it| self.let_go(cx, it, None));
     }
 
     fn is_unusable(&self, set: &VolumeSet) -> bool {
         self.is_out_of_reach(set) || set.disk.fault.is_some()
     }
 
-    fn let_go(&mut self, volume: &HostVolume, to: Option<&Site>) {
+    fn let_go(&mut self, cx: &mut Context, volume: &HostVolume, to: Option<&Site>) {
         tracing::info!("letting go of {} on {}", volume.folder.path.display(), volume.host);
         let folder = |site: &Site| HostFolder {
             attributes: Arc::clone(&site.attributes),
             ..volume.folder.clone()
         };
-        self.store_request(&volume.name, to.map(|site| request(&site.host, folder(site))));
+        self.store_request(cx, &volume.name, to.map(|site| request(&site.host, folder(site))));
         if let Some(set) = self.inventory.held_by(&volume.name).cloned() {
-            self.abandon(&set, None);
-            self.set(&set.label).iter().for_each(|it| self.keep(it, Reason::Replaced));
+            self.abandon(cx, &set, None);
+            self.set(&set.label).iter().for_each(|it| self.keep(cx, it, Reason::Replaced));
         }
     }
 

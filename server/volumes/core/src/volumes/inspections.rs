@@ -13,7 +13,7 @@ use model::{AgentId, InstanceId, Instant};
 use super::disk_reports::is_new_name;
 use crate::disk::Description;
 use crate::parts::Timer;
-use crate::{Attachment, Effect, VolumeSet, Volumes};
+use crate::{Attachment, Context, Event, VolumeSet, Volumes};
 
 /// How often the disks of an agent with volumes or automatic snapshots are looked at.
 const INTERVAL: Duration = Duration::from_secs(30);
@@ -73,13 +73,18 @@ impl Inspections {
 
 impl Volumes {
     /// The master has listed these agents with their host names, or without one as lost.
-    pub fn agents_listed(&mut self, agents: Vec<(AgentId, Option<Arc<str>>)>, is_complete: bool) {
+    pub fn agents_listed(
+        &mut self,
+        cx: &mut Context,
+        agents: Vec<(AgentId, Option<Arc<str>>)>,
+        is_complete: bool,
+    ) {
         let mut silent = Vec::new();
         for (agent, host) in agents {
             match host {
                 Some(host) => {
                     self.inspections.agents.entry(agent.clone()).or_default().host = host;
-                    self.inspect_new_agent(&agent);
+                    self.inspect_new_agent(cx, &agent);
                 }
                 None => {
                     let known =
@@ -89,15 +94,13 @@ impl Volumes {
                     self.inventory.obstacles.remove(&agent);
                     for set in self.sets.on(&agent) {
                         self.copying.wake(set.label.clone());
-                        self.env
-                            .effects
-                            .extend(set.owner.instance().map(|(app, _)| Effect::Changed(app)));
+                        cx.emit_all(set.owner.instance().map(|(app, _)| Event::Changed(app)));
                     }
                 }
             }
         }
         if self.is_resyncing() && !silent.is_empty() {
-            self.await_agents(silent);
+            self.await_agents(cx, silent);
         }
         if !std::mem::replace(&mut self.inspections.is_complete, is_complete) && is_complete {
             self.sets.labels().for_each(|it| self.copying.wake(it.clone()));
@@ -105,16 +108,16 @@ impl Volumes {
     }
 
     /// Inspects an agent that has appeared, if it may have anything. A mere change of leader asks only those with volumes.
-    pub(super) fn inspect_new_agent(&mut self, agent: &AgentId) {
+    pub(super) fn inspect_new_agent(&mut self, cx: &Context, agent: &AgentId) {
         let may_bring_any = self.sets.all().next().is_some() || self.resync.was_ever_restored();
         if self.is_resyncing() || (self.inspections.is_complete && may_bring_any) {
-            self.inspect(agent, None);
+            self.inspect(cx, agent, None);
         }
-        self.sets.on(agent).iter().for_each(|it| self.inspect(agent, Some(&it.label)));
+        self.sets.on(agent).iter().for_each(|it| self.inspect(cx, agent, Some(&it.label)));
     }
 
     /// Asks for an inspection. For a `waiting` set, one that has been sent already will not do.
-    pub(super) fn inspect(&mut self, agent: &AgentId, waiting: Option<&InstanceId>) {
+    pub(super) fn inspect(&mut self, cx: &Context, agent: &AgentId, waiting: Option<&InstanceId>) {
         let known = self.inspections.agents.get_mut(agent);
         let Some(open) = known.map(|it| it.open.get_or_insert_default()) else { return };
         if let Some(label) = waiting {
@@ -122,31 +125,30 @@ impl Volumes {
             open.sent = None;
             self.copying.wake(label.clone());
         }
-        self.open_channel(agent);
+        self.open_channel(cx, agent);
     }
 
     /// Has `agent` inspected from now on, whether it has volumes or not.
-    pub(super) fn inspect_regularly(&mut self, agent: &AgentId) {
+    pub(super) fn inspect_regularly(&mut self, cx: &Context, agent: &AgentId) {
         let known = self.inspections.agents.get_mut(agent);
         if known.is_some_and(|it| !std::mem::replace(&mut it.is_regular, true)) {
-            self.inspect(agent, None);
+            self.inspect(cx, agent, None);
         }
     }
 
     /// Renews the descriptions of the sets in use too, so that a copy from earlier in the same run shows as outdated.
-    pub(super) fn inspect_again(&mut self, agent: &AgentId) {
-        self.inspect(agent, None);
+    pub(super) fn inspect_again(&mut self, cx: &mut Context, agent: &AgentId) {
+        self.inspect(cx, agent, None);
         let known = self.inspections.agents.get_mut(agent);
-        let Some(known) = known.filter(|it| it.has_answered && it.renewal_due <= self.env.now)
-        else {
+        let Some(known) = known.filter(|it| it.has_answered && it.renewal_due <= cx.now) else {
             return;
         };
         let sets = u32::try_from(self.sets.labels().len()).unwrap_or(u32::MAX);
-        known.renewal_due = self.env.now + INTERVAL.max(RENEWAL_PER_SET * sets);
+        known.renewal_due = cx.now + INTERVAL.max(RENEWAL_PER_SET * sets);
         for set in self.sets.on(agent) {
             let is_in_use = self.inventory.attachment(&set).is_some_and(Attachment::has_task);
             if is_in_use && set.doubt().is_none() && set.disk.twin.is_none() {
-                self.describe_anew(Arc::unwrap_or_clone(set));
+                self.describe_anew(cx, Arc::unwrap_or_clone(set));
             }
         }
     }
@@ -219,15 +221,15 @@ impl Volumes {
     }
 
     /// Has the description of a set written again.
-    pub(super) fn describe_anew(&mut self, mut set: VolumeSet) {
+    pub(super) fn describe_anew(&mut self, cx: &mut Context, mut set: VolumeSet) {
         if !set.disk.is_frozen() {
             set.disk.revision = self.resync.next(set.disk.revision);
         }
-        self.store(set);
+        self.store(cx, set);
     }
 
     /// Takes the part of a report that concerns inspections.
-    pub(super) fn inspected(&mut self, agent: &AgentId, findings: &Findings) {
+    pub(super) fn inspected(&mut self, cx: &mut Context, agent: &AgentId, findings: &Findings) {
         let Some(known) = self.inspections.agents.get_mut(agent) else { return };
 
         let is_answered =
@@ -241,12 +243,12 @@ impl Volumes {
         if let Place::Agent(address) = &findings.place {
             self.inventory.addresses.insert(agent.clone(), address.clone());
         }
-        self.reconcile_disks(agent, &asked, findings);
+        self.reconcile_disks(cx, agent, &asked, findings);
         if is_first {
-            self.forget_vanished_copies(agent, findings);
+            self.forget_vanished_copies(cx, agent, findings);
         }
-        self.promote_newest_sets();
-        self.note_answer(agent);
+        self.promote_newest_sets(cx);
+        self.note_answer(cx, agent);
         let sets = self.sets.on(agent);
         let is_troubled = sets
             .iter()
@@ -260,7 +262,7 @@ impl Volumes {
             } else {
                 INTERVAL
             };
-            self.env.timers.arm_by(self.env.now + interval, Timer::Inspection(agent.clone()));
+            cx.timers.arm_by(cx.now + interval, Timer::Inspection(agent.clone()));
         }
         let labels = sets.iter().map(|it| &it.label).chain(&self.inspections.gated);
         labels.for_each(|it| self.copying.wake(it.clone()));
@@ -285,9 +287,9 @@ impl Volumes {
     }
 
     /// Whether an instance may start on `set` now.
-    pub(super) fn is_ready(&self, set: &VolumeSet) -> bool {
+    pub(super) fn is_ready(&self, cx: &Context, set: &VolumeSet) -> bool {
         let is_awaited = |it: &VolumeSet| self.inspections.is_awaited_by(it);
-        let may_answer = |it: &VolumeSet| self.silence_of(&it.agent) < PATIENCE;
+        let may_answer = |it: &VolumeSet| self.silence_of(cx, &it.agent) < PATIENCE;
         let replaced = set.lineage.replaces.as_ref().and_then(|it| self.sets.get(it));
         let waits = self.is_resyncing()
             || (is_awaited(set) && (set.disk.written != Stamp::ZERO || may_answer(set)))
@@ -298,13 +300,13 @@ impl Volumes {
     }
 
     /// Asks for offers again when a set that has declined them becomes ready.
-    pub(super) fn review_gate(&mut self, label: &InstanceId) {
+    pub(super) fn review_gate(&mut self, cx: &mut Context, label: &InstanceId) {
         let awaited = self.set(label).filter(|it| self.inventory.is_awaited(it));
-        if awaited.as_ref().is_some_and(|it| !self.is_ready(it)) {
+        if awaited.as_ref().is_some_and(|it| !self.is_ready(cx, it)) {
             self.inspections.gated.insert(label.clone());
-            self.env.timers.arm_by(self.env.now + PATIENCE, Timer::Copies(label.clone()));
+            cx.timers.arm_by(cx.now + PATIENCE, Timer::Copies(label.clone()));
         } else if self.inspections.gated.remove(label) && awaited.is_some() {
-            self.env.effects.push(Effect::WantOffers);
+            cx.want_offers();
         }
     }
 }

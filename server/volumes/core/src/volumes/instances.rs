@@ -11,22 +11,34 @@ use run_spec::RunSpec;
 use wire::volumes::Reason;
 
 use crate::own::Share;
-use crate::{User, VolumeSet, Volumes};
+use crate::{Context, User, VolumeSet, Volumes};
 
 impl Volumes {
     /// Brings the users that stand for the instances of `app` up to date. `is_redefined` if all of them have changed.
-    pub(super) fn note_instances(&mut self, app: &AppId, user: &User, is_redefined: bool) {
+    pub(super) fn note_instances(
+        &mut self,
+        cx: &mut Context,
+        app: &AppId,
+        user: &User,
+        is_redefined: bool,
+    ) {
         let (before, now) = (
             self.inventory.instance_users.get(app).cloned().unwrap_or_default(),
             self.inventory.shares(app, user),
         );
         for (number, old) in before.iter().filter(|(number, _)| !now.contains_key(*number)) {
-            self.change_user(app, old, User::default().instance(app, *number, Share::default()));
+            self.change_user(
+                cx,
+                app,
+                old,
+                User::default().instance(app, *number, Share::default()),
+            );
         }
         for (number, share) in now {
             let old = before.get(&number);
             if is_redefined || old.is_none_or(|it| !share.is_that_of(it)) {
                 self.change_user(
+                    cx,
                     app,
                     &old.cloned().unwrap_or_default(),
                     user.instance(app, number, share),
@@ -62,12 +74,12 @@ impl Volumes {
     }
 
     /// An offer of `agent` has not suited `app`. Returns whether that is news for an instance that could have started there.
-    pub fn note_refusal(&mut self, app: &RunSpec, agent: &AgentId) -> bool {
+    pub fn note_refusal(&mut self, cx: &Context, app: &RunSpec, agent: &AgentId) -> bool {
         let is_ready = |number: &u32| {
             self.inventory
                 .own_sets_of(app.id(), *number)
                 .iter()
-                .all(|set| set.is_mountable() && self.is_ready(set))
+                .all(|set| set.is_mountable() && self.is_ready(cx, set))
         };
         let ready =
             Vec::from_iter(self.numbers_awaited_on(app.id(), agent).into_iter().filter(is_ready));
@@ -118,11 +130,11 @@ impl Volumes {
     }
 
     /// Deletes one of those. Its instance gets a new one, if it needs any.
-    pub fn delete_needless(&mut self, set: &VolumeSet) {
+    pub fn delete_needless(&mut self, cx: &mut Context, set: &VolumeSet) {
         if let Some(instance) = set.owner.instance() {
             self.creation.refused.remove(&instance);
         }
-        self.delete(&VolumeSet { is_given_up: true, ..set.clone() });
+        self.delete(cx, &VolumeSet { is_given_up: true, ..set.clone() });
     }
 
     /// The own volumes that instances of `app` need not wait for, each with whether it is unwritten. Their agents are lost,
@@ -167,8 +179,8 @@ impl Volumes {
     }
 
     /// Takes one of those away from its instance.
-    pub fn leave_behind(&mut self, set: &VolumeSet, is_unwritten: bool) {
-        if is_unwritten { self.give_up(set) } else { self.keep(set, Reason::Wiped) }
+    pub fn leave_behind(&mut self, cx: &mut Context, set: &VolumeSet, is_unwritten: bool) {
+        if is_unwritten { self.give_up(cx, set) } else { self.keep(cx, set, Reason::Wiped) }
     }
 
     /// Whether `set` is held, and nothing is about to change that.

@@ -13,7 +13,7 @@ use run_spec::{RunSpec, VersionedRunSpec};
 
 use super::Volumes;
 use crate::reservation::{Reserved, SET_LABEL, reservation};
-use crate::{Attachment, LocalVolume, VolumeSet};
+use crate::{Attachment, Context, LocalVolume, VolumeSet};
 
 /// What the launch of an instance with volumes needs.
 #[derive(Debug)]
@@ -29,6 +29,7 @@ impl Volumes {
     /// The sets whose first volume `agent` has `offered`, and on which a waiting instance may start.
     pub fn awaited_in(
         &self,
+        cx: &Context,
         agent: &AgentId,
         offered: &Resources,
     ) -> impl Iterator<Item = &Arc<VolumeSet>> {
@@ -39,7 +40,7 @@ impl Volumes {
                 .find(|it| it.volumes.first().is_some_and(|it| it.id == volume.id))?;
             let is_awaited = !set.owner.is_name()
                 && set.agent == *agent
-                && self.is_ready(set)
+                && self.is_ready(cx, set)
                 && !set.copies.is_halted()
                 && self.inventory.attachment(set).is_some_and(Attachment::waits_for_launch);
             is_awaited.then_some(set)
@@ -65,22 +66,23 @@ impl Volumes {
     /// Stores the set of an instance as `placement` makes it, for the run with the number `incarnation`.
     pub fn prepare(
         &mut self,
+        cx: &mut Context,
         (instance, incarnation): (&InstanceId, u64),
         spec: &RunSpec,
         offer: &Offer,
         placement: &Placement,
     ) -> Option<Prepared> {
-        self.protect_by_default(&spec.id().into());
+        self.protect_by_default(cx, &spec.id().into());
         let before = match self.inventory.of_instance(spec.id(), instance) {
             Some(set) => VolumeSet::clone(set),
             None => VolumeSet {
                 turn: self.sets.turn(),
-                ..VolumeSet::new(spec.id().into(), instance.clone(), offer, self.env.wall)
+                ..VolumeSet::new(spec.id().into(), instance.clone(), offer, cx.wall)
             },
         };
         let (set, operations, resources) = self.reserve(before, spec, offer, placement)?;
         let volumes = set.volumes.clone();
-        self.store(VolumeSet { incarnation, ..set });
+        self.store(cx, VolumeSet { incarnation, ..set });
         Some(Prepared { volumes, operations, resources })
     }
 

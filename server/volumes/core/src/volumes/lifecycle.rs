@@ -11,7 +11,7 @@ use wire::volumes::Reason;
 use super::Volumes;
 use crate::parts::Timer;
 use crate::records::{self, Path};
-use crate::{Effect, Lifecycle, Owner, Presence, VolumeSet};
+use crate::{Context, Event, Lifecycle, Owner, Presence, VolumeSet};
 
 /// How long a deletion waits for its agent. Volumes that turn up later count as found.
 const DELETION_TIMEOUT: Duration = Duration::from_secs(30 * 86_400);
@@ -28,22 +28,21 @@ impl Volumes {
     }
 
     /// Adds a set that was read from its record.
-    pub(super) fn restore_set(&mut self, mut set: VolumeSet) {
+    pub(super) fn restore_set(&mut self, cx: &mut Context, mut set: VolumeSet) {
         if let Lifecycle::Kept { until, .. } = &mut set.lifecycle {
-            *until =
-                self.env.wall_after(RESPITE.min(self.env.settings.keep_volumes_for)).max(*until);
+            *until = cx.wall_after(RESPITE.min(self.env.settings.keep_volumes_for)).max(*until);
         }
         self.resync.unsettle(set.owner.is_name().then(|| set.owner.clone()));
-        self.list(set);
+        self.list(cx, set);
     }
 
-    pub(super) fn list(&mut self, set: VolumeSet) {
+    pub(super) fn list(&mut self, cx: &mut Context, set: VolumeSet) {
         let (label, set) = (set.label.clone(), Arc::new(set));
         self.scan.add_roles([set.role.clone()]);
         if let Some(old) = self.set(&label).filter(|it| it.is_held() && it.agent != set.agent) {
             // Nobody will ever report the end of their tasks.
-            self.evict_users(&old);
-            self.env.effects.extend(old.owner.instance().map(|(app, _)| Effect::Changed(app)));
+            self.evict_users(cx, &old);
+            cx.emit_all(old.owner.instance().map(|(app, _)| Event::Changed(app)));
         }
         let old = self.unlist(&label);
         if let Some(former) =
@@ -55,7 +54,7 @@ impl Volumes {
             (it.agent.clone(), it.disk.revision, it.is_confirmed, it.disk.is_unverified)
         };
         if set.is_described() && old.as_deref().map(outline) != Some(outline(&set)) {
-            self.inspect(&set.agent, Some(&label));
+            self.inspect(cx, &set.agent, Some(&label));
         }
         if set.is_mountable()
             && !old.as_ref().is_some_and(|it| it.is_mountable() && it.agent == set.agent)
@@ -66,29 +65,26 @@ impl Volumes {
         }
         self.creation.due.extend(set.owner.path().cloned());
         if let Some(app) = set.owner.app().filter(|it| self.is_convertible(it)) {
-            self.env.effects.push(Effect::Changed(app.clone()));
+            cx.emit(Event::Changed(app.clone()));
         }
         if old.is_none_or(|old| old.lifecycle != set.lifecycle) {
             // From here on, a jump of the wall clock deletes nothing early.
             let timer = Timer::Expiry(label.clone());
             match set.lifecycle {
-                Lifecycle::Incoming | Lifecycle::Held => self.env.timers.disarm(&timer),
-                Lifecycle::Kept { reason, .. } if !reason.expires() => {
-                    self.env.timers.disarm(&timer)
-                }
+                Lifecycle::Incoming | Lifecycle::Held => cx.timers.disarm(&timer),
+                Lifecycle::Kept { reason, .. } if !reason.expires() => cx.timers.disarm(&timer),
                 Lifecycle::Kept { until, .. } | Lifecycle::Deleting { until } => {
-                    let left =
-                        u64::try_from(until.as_millis() - self.env.wall.as_millis()).unwrap_or(0);
-                    self.env.timers.arm(self.env.now + Duration::from_millis(left), timer);
+                    let left = u64::try_from(until.as_millis() - cx.wall.as_millis()).unwrap_or(0);
+                    cx.timers.arm(cx.now + Duration::from_millis(left), timer);
                 }
             }
             if let Some(app) = set.owner.app().filter(|_| !set.is_held()) {
                 self.apps.forget_review(app);
             }
-            self.announce(&set.owner);
+            self.announce(cx, &set.owner);
         }
         if !set.is_confirmed {
-            self.await_reservation(&label);
+            self.await_reservation(cx, &label);
         }
         self.copying.note(&label, Some(&set));
         self.sets.insert(Arc::clone(&set));
@@ -100,25 +96,25 @@ impl Volumes {
         set.owner.path().into_iter().for_each(|it| self.index_host_volume(it));
     }
 
-    pub(super) fn store(&mut self, mut set: VolumeSet) {
+    pub(super) fn store(&mut self, cx: &mut Context, mut set: VolumeSet) {
         self.revise(&mut set);
-        self.store_unrevised(set);
+        self.store_unrevised(cx, set);
     }
 
     /// For a change that is no decision of ours, and so must not outrank the disk.
-    pub(super) fn store_unrevised(&mut self, set: VolumeSet) {
+    pub(super) fn store_unrevised(&mut self, cx: &mut Context, set: VolumeSet) {
         if self.sets.get(&set.label).is_none_or(|old| **old != set) {
-            self.persist(records::put_set(&set));
-            self.list(set);
+            cx.persist(records::put_set(&set));
+            self.list(cx, set);
         }
     }
 
     /// The lifecycle of a set that is kept from now on.
-    pub(super) fn kept(&self, reason: Reason) -> Lifecycle {
+    pub(super) fn kept(&self, cx: &Context, reason: Reason) -> Lifecycle {
         Lifecycle::Kept {
             reason,
-            since: self.env.wall,
-            until: self.env.wall_after(self.env.settings.keep_volumes_for),
+            since: cx.wall,
+            until: cx.wall_after(self.env.settings.keep_volumes_for),
         }
     }
 
@@ -138,18 +134,18 @@ impl Volumes {
     }
 
     /// Drops the record of a set that does not exist. Its instance goes too, so that no label is used twice.
-    pub(super) fn forget(&mut self, label: &InstanceId) {
+    pub(super) fn forget(&mut self, cx: &mut Context, label: &InstanceId) {
         let Some(set) = self.unlist(label) else { return };
-        self.env.timers.disarm(&Timer::Expiry(label.clone()));
-        self.decommission(&set.instance);
+        cx.timers.disarm(&Timer::Expiry(label.clone()));
+        self.decommission(cx, &set.instance);
         self.copying.note(label, None);
         self.inventory.exports.remove(label);
         set.owner.path().into_iter().for_each(|it| self.index_host_volume(it));
-        self.announce(&set.owner);
+        self.announce(cx, &set.owner);
         if set.owner.path().is_some_and(|it| !self.inventory.has_name(it)) {
-            self.forget_owner(&set.owner);
+            self.forget_owner(cx, &set.owner);
         }
-        self.persist(Path::Set(label.clone()).delete());
+        cx.persist(Path::Set(label.clone()).delete());
     }
 
     fn unlist(&mut self, label: &InstanceId) -> Option<Arc<VolumeSet>> {
@@ -166,29 +162,37 @@ impl Volumes {
     }
 
     /// Notes that an instance is about to be stopped.
-    pub fn stopping(&mut self, instance: &InstanceId) {
+    pub fn stopping(&mut self, cx: &mut Context, instance: &InstanceId) {
         if let Some(set) = self.set_of(instance) {
             let is_restarting =
                 set.is_confirmed && set.is_described() && !self.is_out_of_reach(&set);
             let was_running = is_restarting
                 || self.inventory.attachment(&set).is_some_and(|it| it.task == Presence::Running);
-            self.store(VolumeSet { turn: self.sets.turn(), was_running, ..VolumeSet::clone(&set) });
+            self.store(
+                cx,
+                VolumeSet { turn: self.sets.turn(), was_running, ..VolumeSet::clone(&set) },
+            );
         }
     }
 
-    pub(super) fn decommission(&mut self, instance: &InstanceId) {
+    pub(super) fn decommission(&mut self, cx: &mut Context, instance: &InstanceId) {
         if self.inventory.attachments.get(instance).is_some_and(|it| it.is_wanted) {
             // The host then finds this noted, and so cannot write the set out of turn.
-            self.stopping(instance);
-            self.env.effects.push(Effect::Decommission(instance.clone()));
+            self.stopping(cx, instance);
+            cx.emit(Event::Decommission(instance.clone()));
         }
     }
 
     /// Runs before an app is reconciled. It also completes a destruction or a wipe that a failover has interrupted.
     ///
     /// A rollback tells destructions apart by the time from `removal`, so that must not depend on which leader gets here.
-    pub fn review(&mut self, app: &AppId, removal: &dyn Fn() -> Option<(Timestamp, Reason)>) {
-        self.convert(app);
+    pub fn review(
+        &mut self,
+        cx: &mut Context,
+        app: &AppId,
+        removal: &dyn Fn() -> Option<(Timestamp, Reason)>,
+    ) {
+        self.convert(cx, app);
         let Some(all) = self.inventory.sets.get(&Owner::from(app)).cloned() else { return };
         let definition = self.apps.get(app).cloned();
         if !self.apps.begin_review(app) {
@@ -196,72 +200,76 @@ impl Volumes {
         }
         for set in all.values() {
             if set.is_held() && !definition.as_ref().is_some_and(|it| set.suits(&it.spec)) {
-                let (since, reason) = removal().unwrap_or((self.env.wall, Reason::Omitted));
-                self.keep_since(set, reason, since);
+                let (since, reason) = removal().unwrap_or((cx.wall, Reason::Omitted));
+                self.keep_since(cx, set, reason, since);
             } else if !set.is_held() && definition.is_some() {
-                self.decommission(&set.instance);
+                self.decommission(cx, &set.instance);
             }
         }
         if all.values().any(|it| it.disk.conflict.is_some()) {
             self.resync.unsettle([app.into()]);
-            self.promote_newest_sets();
+            self.promote_newest_sets(cx);
         }
     }
 
     /// Takes a set away from its app.
-    pub(super) fn keep(&mut self, set: &VolumeSet, reason: Reason) {
-        self.keep_since(set, reason, self.env.wall);
+    pub(super) fn keep(&mut self, cx: &mut Context, set: &VolumeSet, reason: Reason) {
+        self.keep_since(cx, set, reason, cx.wall);
     }
 
-    fn keep_since(&mut self, set: &VolumeSet, reason: Reason, since: Timestamp) {
+    fn keep_since(&mut self, cx: &mut Context, set: &VolumeSet, reason: Reason, since: Timestamp) {
         if set.is_held() {
-            self.evict_users(set);
+            self.evict_users(cx, set);
         }
-        let until = self.env.wall_after(self.env.settings.keep_volumes_for);
+        let until = cx.wall_after(self.env.settings.keep_volumes_for);
         let end = if reason.expires() {
             until.to_string()
         } else {
             "an operator deletes them".to_owned()
         };
         tracing::info!("keeping the volumes of {} on {} until {end}", set.instance, set.host);
-        self.store(VolumeSet {
-            lifecycle: Lifecycle::Kept { reason, since, until },
-            is_given_up: false,
-            ..set.clone()
-        });
-        self.scan_offers();
+        self.store(
+            cx,
+            VolumeSet {
+                lifecycle: Lifecycle::Kept { reason, since, until },
+                is_given_up: false,
+                ..set.clone()
+            },
+        );
+        self.scan_offers(cx);
     }
 
-    pub(super) fn delete(&mut self, set: &VolumeSet) {
+    pub(super) fn delete(&mut self, cx: &mut Context, set: &VolumeSet) {
         tracing::info!("deleting the volumes of {} on {}", set.instance, set.host);
-        let lifecycle = Lifecycle::Deleting { until: self.env.wall_after(DELETION_TIMEOUT) };
+        let lifecycle = Lifecycle::Deleting { until: cx.wall_after(DELETION_TIMEOUT) };
         // A found one was only seen in an offer, which may have shown a volume that its agent never made.
         let is_found = matches!(set.lifecycle, Lifecycle::Kept { reason: Reason::Found, .. });
         let is_confirmed = set.is_confirmed && !is_found;
         let mut set = VolumeSet { lifecycle, is_confirmed, ..set.clone() };
         set.disk.is_unverified = false;
-        self.discard_snapshots(&mut set);
-        self.store(set);
-        self.scan_offers();
+        self.discard_snapshots(cx, &mut set);
+        self.store(cx, set);
+        self.scan_offers(cx);
     }
 
-    pub(super) fn expire(&mut self, label: &InstanceId) {
+    pub(super) fn expire(&mut self, cx: &mut Context, label: &InstanceId) {
         let Some(set) = self.sets.get(label).cloned() else { return };
         match set.lifecycle {
             Lifecycle::Incoming | Lifecycle::Held => {}
             Lifecycle::Kept { reason, .. } if !reason.expires() => {}
-            Lifecycle::Kept { .. } if self.may_be_needed(&set) => self.store(self.kept_anew(&set)),
-            Lifecycle::Kept { .. } => self.delete(&set),
-            Lifecycle::Deleting { .. } => self.forget(label),
+            Lifecycle::Kept { .. } if self.may_be_needed(&set) => {
+                self.store(cx, self.kept_anew(cx, &set))
+            }
+            Lifecycle::Kept { .. } => self.delete(cx, &set),
+            Lifecycle::Deleting { .. } => self.forget(cx, label),
         }
     }
 
     /// A kept set whose time begins again.
-    pub(super) fn kept_anew(&self, set: &VolumeSet) -> VolumeSet {
+    pub(super) fn kept_anew(&self, cx: &Context, set: &VolumeSet) -> VolumeSet {
         let mut set = set.clone();
         if let Lifecycle::Kept { until, .. } = &mut set.lifecycle {
-            *until =
-                self.env.wall_after(self.env.settings.keep_volumes_for.max(Duration::from_secs(1)));
+            *until = cx.wall_after(self.env.settings.keep_volumes_for.max(Duration::from_secs(1)));
         }
         set
     }

@@ -11,31 +11,31 @@ use model::{AgentId, AppId, Scalar, TaskId, VolumePath};
 use run_spec::{Mount, RunSpec};
 
 use crate::parts::app_of_task;
-use crate::{Effect, LocalVolume, Presence, User, VolumeSet, Volumes, own};
+use crate::{Context, Event, LocalVolume, Presence, User, VolumeSet, Volumes, own};
 
 impl Volumes {
     /// An app or a job is like this now. It may have no mounts any more.
-    pub fn note_user(&mut self, id: &AppId, user: User) {
+    pub fn note_user(&mut self, cx: &mut Context, id: &AppId, user: User) {
         let user = User { host_paths: self.affinities.host_paths_of(id), ..user };
         let old = self.inventory.users.get(id).cloned().unwrap_or_default();
         let is_redefined = (&old.definition, &old.earlier, &old.synced)
             != (&user.definition, &user.earlier, &user.synced);
-        self.note_instances(id, &user, is_redefined);
+        self.note_instances(cx, id, &user, is_redefined);
         if old.replicas.awaits_adoption != user.replicas.awaits_adoption {
             self.creation.due.extend(self.inventory.own_paths(id));
         }
         if *old != user {
-            self.change_user(id, &old, user);
+            self.change_user(cx, id, &old, user);
         }
     }
 
-    pub(super) fn change_user(&mut self, id: &AppId, old: &User, user: User) {
+    pub(super) fn change_user(&mut self, cx: &mut Context, id: &AppId, old: &User, user: User) {
         for mount in user.mounts() {
             let is_named_there = |app: &AppId| {
                 self.apps.get(app).is_some_and(|it| it.spec.mounts_by_name(&mount.name))
             };
             if let Some(app) = mount.app(id).filter(is_named_there) {
-                self.store_alias(&app);
+                self.store_alias(cx, &app);
             }
         }
         let mounts = old.mounts().chain(user.mounts());
@@ -47,7 +47,7 @@ impl Volumes {
                 && (&user.definition, &user.host_paths) != (&old.definition, &old.host_paths));
         let has_lost_task = user.tasks.len() < old.tasks.len();
         if has_lost_task && self.has_renamed_volume(id, old) {
-            self.env.effects.push(Effect::WantOffers);
+            cx.want_offers();
         }
         // A new leader hears of every user for the first time, which adds no mount.
         let present = user
@@ -66,24 +66,24 @@ impl Volumes {
         for (had_task, set) in sets {
             self.copying.wake(set.label.clone());
             if is_new_wait {
-                self.inspect(&set.agent, Some(&set.label));
+                self.inspect(cx, &set.agent, Some(&set.label));
             }
             if has_lost_task && self.inventory.is_awaited(&set) {
-                self.env.effects.push(Effect::WantOffers);
+                cx.want_offers();
             }
             if has_lost_task && set.owner.is_name() && set.footprint != [Scalar::ZERO; 3] {
                 // What was reserved for the task from before the conversion can be given back.
-                self.scan_offers();
+                self.scan_offers(cx);
             }
             if !had_task && self.has_task(&set) {
-                self.store(VolumeSet {
-                    incarnation: set.incarnation + 1,
-                    ..VolumeSet::clone(&set)
-                });
+                self.store(
+                    cx,
+                    VolumeSet { incarnation: set.incarnation + 1, ..VolumeSet::clone(&set) },
+                );
             }
         }
-        added.iter().for_each(|it| self.protect_like_linked(it));
-        synced.iter().for_each(|it| self.save_before_sync(it));
+        added.iter().for_each(|it| self.protect_like_linked(cx, it));
+        synced.iter().for_each(|it| self.save_before_sync(cx, it));
     }
 
     fn index_user(&mut self, id: &AppId, old: &User, new: User) {
@@ -105,7 +105,7 @@ impl Volumes {
     }
 
     /// A task without an instance is alive on `agent`, or no longer. Nobody knows which volumes of its group it has.
-    pub fn note_stray(&mut self, task: &TaskId, agent: Option<&AgentId>) {
+    pub fn note_stray(&mut self, cx: &mut Context, task: &TaskId, agent: Option<&AgentId>) {
         if let Some(agent) = agent {
             self.ending.add_stray(task, agent);
         } else if self
@@ -113,7 +113,7 @@ impl Volumes {
             .remove_stray(task)
             .is_some_and(|it| !self.awaiting(&it).is_empty() || self.is_tied(task))
         {
-            self.env.effects.push(Effect::WantOffers);
+            cx.want_offers();
         }
     }
 
@@ -129,6 +129,7 @@ impl Volumes {
     /// The volumes that `spec` names, and those of its instance with `number`, if a task may start on them on `agent` now.
     pub fn mounted_for(
         &self,
+        cx: &Context,
         spec: &RunSpec,
         number: Option<u32>,
         agent: &AgentId,
@@ -139,7 +140,7 @@ impl Volumes {
             let is_usable = set.agent == *agent
                 && set.folder.is_none()
                 && set.is_mountable()
-                && self.is_ready(set)
+                && self.is_ready(cx, set)
                 && !self.has_predecessor(spec, set);
             let found = set
                 .volume(path.map_or(mount.name.as_str(), VolumePath::name))
@@ -205,11 +206,9 @@ impl Volumes {
         users.filter(|(_, it)| it.waiting > 0).map(|((id, _), _)| id).collect()
     }
 
-    pub(super) fn evict_users(&mut self, set: &VolumeSet) {
+    pub(super) fn evict_users(&mut self, cx: &mut Context, set: &VolumeSet) {
         let users = self.inventory.users_of(&set.owner).into_iter();
         let there = users.filter(|(_, it)| !it.is_job && it.tasks_on(&set.agent).next().is_some());
-        self.env.effects.extend(
-            there.map(|(id, it)| Effect::Evict(id.clone(), set.agent.clone(), it.number())),
-        );
+        cx.emit_all(there.map(|(id, it)| Event::Evict(id.clone(), set.agent.clone(), it.number())));
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use wire::volumes::Reason;
 
 use crate::copies::{Copies, Series};
-use crate::{Conflict, Lifecycle, Lineage, Owner, VolumeSet, Volumes};
+use crate::{Conflict, Context, Lifecycle, Lineage, Owner, VolumeSet, Volumes};
 
 impl Volumes {
     /// The lineage of a set that takes the place of `replaced`.
@@ -21,17 +21,17 @@ impl Volumes {
         }
     }
 
-    pub(super) fn promote_newest_sets(&mut self) {
+    pub(super) fn promote_newest_sets(&mut self, cx: &mut Context) {
         while let Some(owner) = self.resync.next_unsettled() {
-            while self.follow_line(&owner)
-                || self.settle_claim(&owner)
-                || self.undo_destruction(&owner)
+            while self.follow_line(cx, &owner)
+                || self.settle_claim(cx, &owner)
+                || self.undo_destruction(cx, &owner)
             {}
         }
     }
 
     /// Replaces or marks one held set that is not the last of its line. Returns whether there was one.
-    fn follow_line(&mut self, owner: &Owner) -> bool {
+    fn follow_line(&mut self, cx: &mut Context, owner: &Owner) -> bool {
         let all = Vec::from_iter(self.inventory.of(owner).cloned());
         for held in all.iter().filter(|it| it.is_held() && it.copies.transfer.is_none()) {
             let later = all.iter().filter(|it| {
@@ -39,15 +39,15 @@ impl Volumes {
             });
             let Some(last) = later.max_by_key(|it| it.lineage.generation) else { continue };
             if last.is_held() {
-                self.step_down(held, last);
+                self.step_down(cx, held, last);
             } else if self.can_serve(last)
                 && (is_claimed(last) || last.reason().is_some_and(Reason::is_removal))
             {
-                self.instate(last, Some(held));
+                self.instate(cx, last, Some(held));
             } else if held.disk.conflict.is_none() {
                 let mut marked = VolumeSet::clone(held);
                 marked.disk.conflict = Some(Conflict::Superseded(Reason::Lost));
-                self.store(marked);
+                self.store(cx, marked);
             } else {
                 continue;
             }
@@ -57,7 +57,7 @@ impl Volumes {
     }
 
     /// Finds the place of one set that had belonged to `app`. One without a place waits for a deployment or a person.
-    fn settle_claim(&mut self, owner: &Owner) -> bool {
+    fn settle_claim(&mut self, cx: &mut Context, owner: &Owner) -> bool {
         let mut all = Vec::from_iter(self.inventory.of(owner).cloned());
         all.sort_by_key(|it| it.created_at);
         // An app that was wiped, or destroyed and created again, has gone on in a new line.
@@ -75,12 +75,12 @@ impl Volumes {
             let mut line = all.iter().filter(|it| it.line() == claimed.line());
             let ended = all.iter().find(has_ended);
             if line.clone().any(|it| it.lineage.generation > claimed.lineage.generation) {
-                self.keep(&without_snapshots(claimed), Reason::Lost);
+                self.keep(cx, &without_snapshots(claimed), Reason::Lost);
             } else if self.can_serve(claimed)
                 && !line.any(|it| it.is_held())
                 && (ended.is_some() || has_vacancy)
             {
-                self.instate(claimed, ended);
+                self.instate(cx, claimed, ended);
             } else {
                 continue;
             }
@@ -90,7 +90,7 @@ impl Volumes {
     }
 
     /// The restore has brought back an app that was destroyed since, and so it gets its data back as in a rollback.
-    fn undo_destruction(&mut self, owner: &Owner) -> bool {
+    fn undo_destruction(&mut self, cx: &mut Context, owner: &Owner) -> bool {
         let was_removed = |set: &&Arc<VolumeSet>| matches!(set.disk.conflict, Some(Conflict::Superseded(reason)) if reason.is_removal());
         let found = self.inventory.of(owner).find(was_removed).cloned();
         let Some(mut set) = found.map(Arc::unwrap_or_clone) else { return false };
@@ -99,7 +99,7 @@ impl Volumes {
             .of(owner)
             .all(|it| it.line() != set.line() || it.lineage.generation <= set.lineage.generation);
         set.disk.conflict = (!is_last).then_some(Conflict::Superseded(Reason::Lost));
-        self.store(set);
+        self.store(cx, set);
         true
     }
 
@@ -111,9 +111,9 @@ impl Volumes {
                 .is_none_or(|app| self.apps.get(app).is_some_and(|it| set.suits(&it.spec)))
     }
 
-    fn instate(&mut self, kept: &VolumeSet, replaced: Option<&Arc<VolumeSet>>) {
+    fn instate(&mut self, cx: &mut Context, kept: &VolumeSet, replaced: Option<&Arc<VolumeSet>>) {
         tracing::info!("{} goes on with the volumes that were found on {}", kept.owner, kept.host);
-        let instance = self.new_label(&kept.owner);
+        let instance = self.new_label(cx, &kept.owner);
         let mut set = VolumeSet {
             instance,
             lifecycle: Lifecycle::Held,
@@ -133,12 +133,12 @@ impl Volumes {
             Arc::make_mut(&mut set.copies).inherited = Some(inherited);
         }
         // In this order, a failover in between cannot leave the app with neither.
-        self.store(set);
-        replaced.into_iter().for_each(|it| self.step_down(it, kept));
+        self.store(cx, set);
+        replaced.into_iter().for_each(|it| self.step_down(cx, it, kept));
     }
 
     /// A disk that was never told of its successor may have writes which that lacks.
-    fn step_down(&mut self, held: &VolumeSet, successor: &VolumeSet) {
+    fn step_down(&mut self, cx: &mut Context, held: &VolumeSet, successor: &VolumeSet) {
         let is_shared = shared_series(held, successor).is_some();
         let set = if is_shared { without_snapshots(held) } else { held.clone() };
         let reason = match given_up(held) {
@@ -146,8 +146,8 @@ impl Volumes {
             Some(Reason::Destroyed | Reason::Omitted) => Reason::Found,
             reason => reason.unwrap_or(Reason::Lost),
         };
-        self.keep(&set, reason);
-        self.decommission(&held.instance);
+        self.keep(cx, &set, reason);
+        self.decommission(cx, &held.instance);
     }
 }
 

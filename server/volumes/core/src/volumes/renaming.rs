@@ -9,7 +9,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use wire::volumes::Protection;
 
-use crate::{Inventory, Owner, VolumeSet, Volumes};
+use crate::{Context, Inventory, Owner, VolumeSet, Volumes};
 
 /// Both are named volumes, or both are apps.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -32,27 +32,27 @@ impl Inventory {
 
 impl Volumes {
     /// Carries out a rename that [`Inventory::can_rename`] has accepted, or what is left of it.
-    pub fn rename(&mut self, Rename { from, to }: &Rename) {
+    pub fn rename(&mut self, cx: &mut Context, Rename { from, to }: &Rename) {
         let held = Vec::from_iter(self.inventory.of(from).filter(|set| set.is_held()).cloned());
         if held.is_empty() {
             return;
         }
         tracing::info!("the data of {from} belongs to {to} from now on");
-        self.store_protection(to, self.inventory.protection_of(from));
+        self.store_protection(cx, to, self.inventory.protection_of(from));
         for set in held {
             let mut set = Arc::unwrap_or_clone(set);
-            (set.owner, set.instance) = (to.clone(), self.new_label(to));
+            (set.owner, set.instance) = (to.clone(), self.new_label(cx, to));
             set.lineage.note_rename(from, to);
             set.lineage.left_by.clear();
             if let Some(path) = to.path() {
                 set.volumes.iter_mut().for_each(|volume| volume.name = path.name().to_owned());
             }
-            self.store(set);
+            self.store(cx, set);
         }
-        self.store_protection(from, Protection::default());
+        self.store_protection(cx, from, Protection::default());
         if let Some(path) = from.path() {
-            self.store_request(path, None);
+            self.store_request(cx, path, None);
         }
-        self.announce(to);
+        self.announce(cx, to);
     }
 }

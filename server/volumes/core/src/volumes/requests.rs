@@ -8,7 +8,7 @@ use run_spec::RunSpec;
 use wire::volumes::{Doubt, Reason};
 
 use crate::{
-    CopyRefusal, Disk, Effect, Lifecycle, Lineage, LocalVolume, NewVolume, Owner, Refusal,
+    Context, CopyRefusal, Disk, Lifecycle, Lineage, LocalVolume, NewVolume, Owner, Refusal,
     VolumeChange, VolumeRefusal, VolumeSet, Volumes, records,
 };
 
@@ -17,11 +17,16 @@ impl Volumes {
     ///
     /// # Errors
     /// If that is refused; nothing has changed then.
-    pub fn change(&mut self, uuid: &str, change: VolumeChange) -> Result<(), Refusal> {
+    pub fn change(
+        &mut self,
+        cx: &mut Context,
+        uuid: &str,
+        change: VolumeChange,
+    ) -> Result<(), Refusal> {
         let (unknown, path) =
             (|| VolumeRefusal::Unknown(uuid.to_owned()), VolumePath::parse(uuid).ok());
         let Some(set) = self.inventory.with_uuid(uuid).cloned() else {
-            return self.change_unplaced(&path.ok_or_else(unknown)?, change);
+            return self.change_unplaced(cx, &path.ok_or_else(unknown)?, change);
         };
         if let Some(name) = set.owner.path().filter(|_| set.is_held()) {
             self.check_host_change(name, &change)?;
@@ -29,26 +34,28 @@ impl Volumes {
         match (change, set.lifecycle) {
             (_, Lifecycle::Incoming) => Err(unknown())?,
             (VolumeChange::Create(wanted), _) => {
-                self.request(&path.ok_or_else(unknown)?, wanted)?
+                self.request(cx, &path.ok_or_else(unknown)?, wanted)?
             }
-            (VolumeChange::Protect(protection), _) => self.protect_owner(&set.owner, protection),
-            (VolumeChange::Copy(change), _) => self.change_copy(&set, uuid, change)?,
-            (VolumeChange::Accept, _) => self.accept(&set)?,
+            (VolumeChange::Protect(protection), _) => {
+                self.protect_owner(cx, &set.owner, protection)
+            }
+            (VolumeChange::Copy(change), _) => self.change_copy(cx, &set, uuid, change)?,
+            (VolumeChange::Accept, _) => self.accept(cx, &set)?,
             (VolumeChange::Wipe, Lifecycle::Held) if set.folder.is_some() => {
-                self.go_on_without(&set)
+                self.go_on_without(cx, &set)
             }
             (VolumeChange::Wipe, Lifecycle::Held) if set.owner.instance().is_some() => {
-                self.keep(&set, Reason::Wiped)
+                self.keep(cx, &set, Reason::Wiped)
             }
             (VolumeChange::Wipe, Lifecycle::Held) if let Some(path) = set.owner.path() => {
                 let (size, role) = (set.whole_size(), set.role.clone());
-                self.store_request(path, Some(NewVolume::new(size, None, role)));
-                self.keep(&set, Reason::Wiped);
+                self.store_request(cx, path, Some(NewVolume::new(size, None, role)));
+                self.keep(cx, &set, Reason::Wiped);
             }
-            (VolumeChange::Wipe, _) => self.wipe(&set.instance),
+            (VolumeChange::Wipe, _) => self.wipe(cx, &set.instance),
             (VolumeChange::Delete, Lifecycle::Held) if let Some(path) = set.owner.path() => {
-                self.withdraw(path)?;
-                self.keep(&set, Reason::Destroyed);
+                self.withdraw(cx, path)?;
+                self.keep(cx, &set, Reason::Destroyed);
             }
             // A repeated request completes what a failover has interrupted.
             (VolumeChange::Give { to, replace: Some(other) }, Lifecycle::Held)
@@ -60,28 +67,33 @@ impl Volumes {
                     .filter(|it| it.owner == to && it.label != set.label);
                 let other = other.cloned().ok_or_else(|| held(&to))?;
                 if other.is_held() {
-                    self.keep(&other, Reason::Replaced);
+                    self.keep(cx, &other, Reason::Replaced);
                 }
             }
             (_, Lifecycle::Held) => Err(held(&set.owner))?,
-            (VolumeChange::Delete, _) => self.delete(&set),
+            (VolumeChange::Delete, _) => self.delete(cx, &set),
             (VolumeChange::Give { .. }, Lifecycle::Deleting { .. }) => {
                 Err(VolumeRefusal::Deleting)?
             }
             (VolumeChange::Give { to, replace }, Lifecycle::Kept { .. }) => {
-                self.give(set, uuid, to, replace)?
+                self.give(cx, set, uuid, to, replace)?
             }
         }
         Ok(())
     }
 
-    fn change_unplaced(&mut self, path: &VolumePath, change: VolumeChange) -> Result<(), Refusal> {
+    fn change_unplaced(
+        &mut self,
+        cx: &mut Context,
+        path: &VolumePath,
+        change: VolumeChange,
+    ) -> Result<(), Refusal> {
         self.check_host_change(path, &change)?;
         match change {
-            VolumeChange::Create(wanted) => self.request(path, wanted)?,
+            VolumeChange::Create(wanted) => self.request(cx, path, wanted)?,
             _ if !self.inventory.has_name(path) => Err(VolumeRefusal::Unknown(path.to_string()))?,
-            VolumeChange::Protect(protection) => self.protect_owner(&path.into(), protection),
-            VolumeChange::Delete => self.withdraw(path)?,
+            VolumeChange::Protect(protection) => self.protect_owner(cx, &path.into(), protection),
+            VolumeChange::Delete => self.withdraw(cx, path)?,
             VolumeChange::Wipe
             | VolumeChange::Give { .. }
             | VolumeChange::Accept
@@ -91,25 +103,25 @@ impl Volumes {
     }
 
     /// Sees to it that nothing makes a named volume again.
-    fn withdraw(&mut self, path: &VolumePath) -> Result<(), VolumeRefusal> {
+    fn withdraw(&mut self, cx: &mut Context, path: &VolumePath) -> Result<(), VolumeRefusal> {
         let users =
             Vec::from_iter(self.inventory.users_of(&path.into()).iter().map(|(it, _)| it.as_str()));
         if !users.is_empty() {
             return Err(VolumeRefusal::Mounted(path.clone(), users.join(", ")));
         }
-        self.store_request(path, None);
+        self.store_request(cx, path, None);
         Ok(())
     }
 
     /// Ends an instance for good, and keeps its volumes.
-    pub fn wipe(&mut self, instance: &InstanceId) {
+    pub fn wipe(&mut self, cx: &mut Context, instance: &InstanceId) {
         if let Some(set) = self.set_of(instance).filter(|it| it.is_held()) {
-            self.keep(&set, Reason::Wiped);
+            self.keep(cx, &set, Reason::Wiped);
         }
-        self.decommission(instance);
+        self.decommission(cx, instance);
     }
 
-    fn accept(&mut self, set: &VolumeSet) -> Result<(), VolumeRefusal> {
+    fn accept(&mut self, cx: &mut Context, set: &VolumeSet) -> Result<(), VolumeRefusal> {
         let has_only_twin = set.disk.twin.is_some()
             && (set.disk.fault.is_some() || !self.inspections.agents.contains_key(&set.agent));
         let is_behind = matches!(set.doubt(), Some(Doubt::Outdated | Doubt::Superseded))
@@ -123,7 +135,7 @@ impl Volumes {
         );
         let disk =
             Disk { written: Stamp::ZERO, conflict: None, awaits_agents: false, ..set.disk.clone() };
-        self.store(VolumeSet { lineage: self.successor_of(set), disk, ..set.clone() });
+        self.store(cx, VolumeSet { lineage: self.successor_of(set), disk, ..set.clone() });
         Ok(())
     }
 
@@ -147,6 +159,7 @@ impl Volumes {
 
     fn give(
         &mut self,
+        cx: &mut Context,
         mut kept: Arc<VolumeSet>,
         uuid: &str,
         owner: Owner,
@@ -187,7 +200,7 @@ impl Volumes {
             None => return Err(VolumeRefusal::NoVacancy(owner).into()),
         };
         if volumes.len() < kept.volumes.len() {
-            self.split(&kept);
+            self.split(cx, &kept);
             kept = Arc::clone(
                 self.inventory
                     .with_uuid(uuid)
@@ -197,7 +210,7 @@ impl Volumes {
         }
         let kept = &*kept;
         if owner.is_name() && !self.inventory.protections.contains_key(&owner) {
-            self.store_protection(&owner, self.inventory.protection_of(&kept.owner));
+            self.store_protection(cx, &owner, self.inventory.protection_of(&kept.owner));
         }
         let suspended = replaced.as_ref().filter(|it| self.inventory.attachment(it).is_none());
         let VolumeSet { turn, was_running, created_at, .. } = match suspended {
@@ -206,30 +219,33 @@ impl Volumes {
                 VolumeSet { turn: self.sets.turn(), ..replaced.as_deref().unwrap_or(kept).clone() }
             }
         };
-        let instance = self.new_label(&owner);
+        let instance = self.new_label(cx, &owner);
         tracing::info!("giving the volumes of {} on {} to {instance}", kept.instance, kept.host);
         let lineage = self.lineage_of_gift(kept, (&owner, &instance), replaced.as_deref());
         // In this order, a failover in between cannot leave the app with neither.
-        self.store(VolumeSet {
-            owner,
-            instance,
-            volumes,
-            lineage,
-            turn,
-            was_running,
-            created_at,
-            lifecycle: Lifecycle::Held,
-            ..kept.clone()
-        });
+        self.store(
+            cx,
+            VolumeSet {
+                owner,
+                instance,
+                volumes,
+                lineage,
+                turn,
+                was_running,
+                created_at,
+                lifecycle: Lifecycle::Held,
+                ..kept.clone()
+            },
+        );
         if let Some(replaced) = replaced {
-            self.keep(&replaced, Reason::Replaced);
+            self.keep(cx, &replaced, Reason::Replaced);
         }
         Ok(())
     }
 
     /// Gives an app its volumes back when a rollback undoes its destruction at `end`. A namesake that has come and gone
     /// before or since has left other ones.
-    pub fn reclaim(&mut self, spec: &RunSpec, end: Timestamp) {
+    pub fn reclaim(&mut self, cx: &mut Context, spec: &RunSpec, end: Timestamp) {
         let destroyed_at = |it: &VolumeSet| match it.lifecycle {
             Lifecycle::Kept { reason, since, .. }
                 if reason.is_removal() && since >= end && it.suits(spec) =>
@@ -248,8 +264,8 @@ impl Volumes {
             let mut held = VolumeSet { lifecycle: Lifecycle::Held, ..VolumeSet::clone(kept) };
             self.revise(&mut held);
             // If the change is then not committed, the next leader finds no app and keeps them again.
-            self.env.effects.push(Effect::PersistAhead(records::put_set(&held)));
-            self.list(held);
+            cx.persist_ahead(records::put_set(&held));
+            self.list(cx, held);
         }
     }
 }

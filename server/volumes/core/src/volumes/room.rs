@@ -10,7 +10,7 @@ use model::{AgentId, AppId, InstanceId, OfferId, Resources};
 use run_spec::{RunSpec, VersionedRunSpec};
 
 use crate::reservation::SET_LABEL;
-use crate::{Effect, Lifecycle, Owner, User, Volumes};
+use crate::{Context, Event, Lifecycle, Owner, User, Volumes};
 
 /// A running instance, and what it would leave to its successor.
 #[derive(Debug, Clone)]
@@ -111,7 +111,12 @@ impl Volumes {
 
     /// Returns those of `seats` that have to keep running, because `target` is not known to fit in their place. Their app is
     /// reviewed again with the next offer of their agent.
-    pub fn spare(&mut self, target: &VersionedRunSpec, seats: Vec<Seat>) -> BTreeSet<InstanceId> {
+    pub fn spare(
+        &mut self,
+        cx: &mut Context,
+        target: &VersionedRunSpec,
+        seats: Vec<Seat>,
+    ) -> BTreeSet<InstanceId> {
         let app = target.spec.id();
         let (mut fresh, known) = (self.scan.take_for(app), self.inventory.cramped.remove(app));
         let is_unplaced = self
@@ -130,7 +135,9 @@ impl Volumes {
         }
         if let Some(lack) = self.inventory.cramped.get_mut(app) {
             let known = known.filter(|(it, _)| it.agent == lack.0.agent);
-            self.env.effects.extend((!has_news || known.is_none()).then_some(Effect::WantOffers));
+            if !has_news || known.is_none() {
+                cx.want_offers();
+            }
             if let Some(known) = known.filter(|_| !has_news) {
                 // The last real offer explains more than the seat alone.
                 *lack = known;
@@ -191,7 +198,7 @@ impl Volumes {
         None
     }
 
-    pub(super) fn show_to_cramped(&mut self, offer: &Offer) {
+    pub(super) fn show_to_cramped(&mut self, cx: &mut Context, offer: &Offer) {
         for (app, _) in self
             .inventory
             .cramped
@@ -199,7 +206,7 @@ impl Volumes {
             .filter(|(_, (it, _))| (&it.agent, &it.role) == (&offer.agent, &offer.role))
         {
             self.scan.keep_for(app, offer);
-            self.env.effects.push(Effect::Changed(app.clone()));
+            cx.emit(Event::Changed(app.clone()));
         }
     }
 }

@@ -11,7 +11,7 @@ use model::{AgentId, AppId, VolumeId};
 use run_spec::RunSpec;
 use wire::volumes::Reason;
 
-use crate::{Lifecycle, NewVolume, Presence, VolumeSet, Volumes};
+use crate::{Context, Lifecycle, NewVolume, Presence, VolumeSet, Volumes};
 
 impl Volumes {
     /// The volumes of `user` that may be given up now: all, if their agent is lost or being vacated and `is_unwritten` accepts all that
@@ -72,20 +72,23 @@ impl Volumes {
     }
 
     /// Keeps one of those sets, which evicts its users and has its name made anew.
-    pub fn give_up(&mut self, set: &VolumeSet) {
+    pub fn give_up(&mut self, cx: &mut Context, set: &VolumeSet) {
         let Some(path) = set.owner.path() else { return };
         tracing::info!("{path} has no writes, so it is made anew away from {}", set.host);
         if self.inventory.demand(path).is_none() && path.instance().is_none() {
             let (size, role) = (set.whole_size(), set.role.clone());
-            self.store_request(path, Some(NewVolume::new(size, None, role)));
+            self.store_request(cx, path, Some(NewVolume::new(size, None, role)));
         }
-        self.evict_users(set);
-        self.store(VolumeSet {
-            lifecycle: self.kept(Reason::Replaced),
-            is_given_up: true,
-            ..set.clone()
-        });
-        self.scan_offers();
+        self.evict_users(cx, set);
+        self.store(
+            cx,
+            VolumeSet {
+                lifecycle: self.kept(cx, Reason::Replaced),
+                is_given_up: true,
+                ..set.clone()
+            },
+        );
+        self.scan_offers(cx);
     }
 
     /// The apps and jobs that mount a volume of `agent`.
@@ -116,7 +119,12 @@ impl Volumes {
     }
 
     /// Deletes those of them that have no writes. One with writes was given up too early, and is left to a person.
-    pub(super) fn settle_given_up(&mut self, agent: &AgentId, reported: &[Seeded]) {
+    pub(super) fn settle_given_up(
+        &mut self,
+        cx: &mut Context,
+        agent: &AgentId,
+        reported: &[Seeded],
+    ) {
         let has = |set: &VolumeSet, state| {
             let mut own =
                 reported.iter().filter(|seen| set.volumes.iter().any(|it| it.id == seen.id));
@@ -124,7 +132,7 @@ impl Volumes {
         };
         for set in self.given_up_on(agent) {
             if has(&set, Writes::None) {
-                self.delete(&set);
+                self.delete(cx, &set);
             }
         }
         for set in self.sets.on(agent) {
@@ -135,7 +143,7 @@ impl Volumes {
                     set.owner,
                     set.host
                 );
-                self.keep(&set, Reason::Lost);
+                self.keep(cx, &set, Reason::Lost);
             }
         }
     }

@@ -16,19 +16,19 @@ use wire::volumes::Reason;
 
 use crate::parts::Timer;
 use crate::reservation::{FRAMEWORK_LABEL, Reserved, SET_LABEL};
-use crate::{Attachment, Disk, Effect, Lifecycle, Owner, Presence, ROLE, VolumeSet, Volumes};
+use crate::{Attachment, Context, Disk, Lifecycle, Owner, Presence, ROLE, VolumeSet, Volumes};
 
 impl Volumes {
     /// Asks for offers although no resident may be waiting.
-    pub(super) fn scan_offers(&mut self) {
-        self.scan_offers_for(Duration::ZERO);
+    pub(super) fn scan_offers(&mut self, cx: &mut Context) {
+        self.scan_offers_for(cx, Duration::ZERO);
     }
 
     /// Asks for offers for so much longer than it takes to see them all.
-    pub fn scan_offers_for(&mut self, time: Duration) {
-        let until = self.scan.extend(self.env.now, time);
-        self.env.timers.arm(until, Timer::Scan);
-        self.env.effects.push(Effect::WantOffers);
+    pub fn scan_offers_for(&mut self, cx: &mut Context, time: Duration) {
+        let until = self.scan.extend(cx.now, time);
+        cx.timers.arm(until, Timer::Scan);
+        cx.want_offers();
     }
 
     /// Whether offers are wanted although no instance may be waiting.
@@ -39,44 +39,42 @@ impl Volumes {
     }
 
     /// Looks at the offers of `roles` too, in which there may be reservations without a record.
-    pub fn scan_roles(&mut self, roles: BTreeSet<Role>) {
+    pub fn scan_roles(&mut self, cx: &mut Context, roles: BTreeSet<Role>) {
         if !self.inventory.sets.is_empty() || !roles.is_empty() {
             self.scan.add_roles(roles);
-            self.scan_offers();
+            self.scan_offers(cx);
         }
     }
 
     /// An agent handles the master's orders in turn, so it has made the set if it has started the task.
-    pub fn task_started(&mut self, instance: &InstanceId) {
+    pub fn task_started(&mut self, cx: &mut Context, instance: &InstanceId) {
         if let Some(set) = self.set_of(instance).filter(|it| !it.is_confirmed) {
-            self.store(VolumeSet { is_confirmed: true, ..VolumeSet::clone(&set) });
+            self.store(cx, VolumeSet { is_confirmed: true, ..VolumeSet::clone(&set) });
         }
     }
 
     /// Notes that the task of an instance has ended, so that its set is offered again.
-    pub fn task_ended(&mut self, instance: &InstanceId) {
+    pub fn task_ended(&mut self, cx: &mut Context, instance: &InstanceId) {
         if let Some(set) = self.set_of(instance).filter(|it| !it.is_confirmed || !it.is_held()) {
-            self.await_reservation(&set.label);
-            self.scan_offers();
+            self.await_reservation(cx, &set.label);
+            self.scan_offers(cx);
         }
     }
 
-    pub(super) fn await_reservation(&mut self, label: &InstanceId) {
-        self.env.timers.arm(
-            self.env.now + self.env.settings.reservation_timeout,
-            Timer::Reservation(label.clone()),
-        );
+    pub(super) fn await_reservation(&mut self, cx: &mut Context, label: &InstanceId) {
+        cx.timers
+            .arm(cx.now + self.env.settings.reservation_timeout, Timer::Reservation(label.clone()));
     }
 
     /// Gives up a set in which nothing has ever started, and which no offer has shown.
-    pub(super) fn check_reservation(&mut self, label: &InstanceId) {
+    pub(super) fn check_reservation(&mut self, cx: &mut Context, label: &InstanceId) {
         let is_new = |it: &&Arc<VolumeSet>| {
             !it.is_confirmed && !matches!(it.lifecycle, Lifecycle::Deleting { .. })
         };
         let Some(set) = self.sets.get(label).filter(is_new) else {
             return;
         };
-        if self.env.is_connected()
+        if cx.is_connected
             && (set.owner.is_name() || !self.has_task(set))
             && !set.disk.is_unverified
         {
@@ -85,9 +83,9 @@ impl Volumes {
                 set.host,
                 set.instance
             );
-            self.forget(label);
+            self.forget(cx, label);
         } else {
-            self.await_reservation(label);
+            self.await_reservation(cx, label);
         }
     }
 
@@ -99,30 +97,35 @@ impl Volumes {
     /// `offers` what those leave.
     pub fn offered(
         &mut self,
+        cx: &mut Context,
         role: &Role,
         offers: &mut [Offer],
     ) -> BTreeMap<OfferId, Vec<Operation>> {
-        let mut operations = self.keep_up(offers);
+        let mut operations = self.keep_up(cx, offers);
         // The offers of other roles may be cut to a quota, and so hide free disk.
         if role.as_str() == ROLE {
-            self.note_peers(offers);
+            self.note_peers(cx, offers);
         }
-        self.place_names(role, offers, &mut operations);
+        self.place_names(cx, role, offers, &mut operations);
         for offer in offers {
-            let more = self.place_transfers(offer);
-            self.show_to_cramped(offer);
+            let more = self.place_transfers(cx, offer);
+            self.show_to_cramped(cx, offer);
             operations.entry(offer.id.clone()).or_default().extend(more);
         }
         operations
     }
 
     /// Returns the operations that give back what no instance needs, and applies them to `offers`.
-    fn keep_up(&mut self, offers: &mut [Offer]) -> BTreeMap<OfferId, Vec<Operation>> {
+    fn keep_up(
+        &mut self,
+        cx: &mut Context,
+        offers: &mut [Offer],
+    ) -> BTreeMap<OfferId, Vec<Operation>> {
         let (mut all, mut seen) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
         for offer in offers.iter_mut() {
             let labels = offer.resources.kinds().filter_map(|it| self.label_of(it));
             for label in labels.collect::<BTreeSet<_>>() {
-                for operation in self.compare(&label, offer) {
+                for operation in self.compare(cx, &label, offer) {
                     let converted = Conversion::of(&operation)
                         .ok()
                         .and_then(|it| it.apply(&offer.resources).ok());
@@ -140,7 +143,7 @@ impl Volumes {
                     && !self.has_task(it)
                     && !it.disk.is_unverified
             }) {
-                self.forget(&label);
+                self.forget(cx, &label);
             }
         }
         all
@@ -161,14 +164,19 @@ impl Volumes {
         }
     }
 
-    fn compare(&mut self, label: &InstanceId, offer: &Offer) -> Vec<Operation> {
+    fn compare(&mut self, cx: &mut Context, label: &InstanceId, offer: &Offer) -> Vec<Operation> {
         let Some(mut set) = self.sets.get(label).map(|it| VolumeSet::clone(it)) else {
-            return self.adopt(label, offer, &Reserved::within(&offer.resources, label.as_str()));
+            return self.adopt(
+                cx,
+                label,
+                offer,
+                &Reserved::within(&offer.resources, label.as_str()),
+            );
         };
         let reserved = Reserved::of(&offer.resources, &set);
         if set.agent != offer.agent && set.is_described() && set.disk.written != Stamp::ZERO {
             // Only the disk can tell whether it is the set's own or an older copy.
-            self.inspect(&offer.agent, None);
+            self.inspect(cx, &offer.agent, None);
             let runs =
                 self.inventory.attachment(&set).is_some_and(|it| it.task == Presence::Running);
             return if runs { reserved.trim() } else { Vec::new() };
@@ -177,7 +185,7 @@ impl Volumes {
         let is_name = set.owner.is_name();
         if is_lost && !is_name && set.agent != offer.agent && reserved.has_all(&set.volumes) {
             // The machine is back under a new id, so nobody will ever report the end of the old task.
-            self.decommission(&set.instance);
+            self.decommission(cx, &set.instance);
             return Vec::new();
         }
         if self.has_task(&set) && !is_name {
@@ -199,7 +207,7 @@ impl Volumes {
                 && !self.is_resyncing();
             set.disk.is_unverified &= !is_mute;
             if set.copies.is_away {
-                set = self.kept_anew(&set);
+                set = self.kept_anew(cx, &set);
                 Arc::make_mut(&mut set.copies).is_away = false;
             }
         }
@@ -215,12 +223,18 @@ impl Volumes {
                 reserved.destroy()
             }
         };
-        self.store(set);
+        self.store(cx, set);
         operations
     }
 
     /// Takes over a reservation without a record, unless it is that of another Marathon.
-    fn adopt(&mut self, label: &InstanceId, offer: &Offer, reserved: &Reserved) -> Vec<Operation> {
+    fn adopt(
+        &mut self,
+        cx: &mut Context,
+        label: &InstanceId,
+        offer: &Offer,
+        reserved: &Reserved,
+    ) -> Vec<Operation> {
         let own = self.env.framework.as_ref().map(|it| it.as_str());
         let is_own = reserved
             .volumes
@@ -230,8 +244,9 @@ impl Volumes {
         let Some(app) = app_of(label).filter(|_| is_own) else { return Vec::new() };
         if !reserved.volumes.is_empty() {
             let disk = Disk { is_unverified: true, ..Disk::default() };
-            let empty = VolumeSet::new(Owner::App(app), label.clone(), offer, self.env.wall);
+            let empty = VolumeSet::new(Owner::App(app), label.clone(), offer, cx.wall);
             self.keep(
+                cx,
                 &VolumeSet { volumes: reserved.described(), is_confirmed: true, disk, ..empty },
                 Reason::Found,
             );

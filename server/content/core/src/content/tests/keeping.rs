@@ -41,8 +41,11 @@ fn a_claim_a_failover_and_a_jump_of_the_clock_each_leave_a_whole_grace() {
 
 #[test]
 fn nothing_is_swept_in_a_rehearsal_in_a_hearing_or_on_an_incomplete_roster() {
-    let doubts: [fn(&mut World); 3] =
-        [|it| it.core.rehearse(true), |it| it.needs.is_hearing = true, |it| it.fail_over(false)];
+    let doubts: [fn(&mut World); 3] = [
+        |it| it.core.get_mut().rehearse(true),
+        |it| it.needs.is_resyncing = true,
+        |it| it.fail_over(false),
+    ];
     for doubt in doubts {
         let mut world = World::of(&["a", "b"]);
         world.upload(A, "site");
@@ -90,8 +93,8 @@ fn a_removed_image_goes_at_once_unless_a_rollback_needs_it() {
     for root in [A, B] {
         world.upload(root, TOOL);
         let mut remove = || {
-            world.run(|core, needs| {
-                core.change(Change::Remove { root, name: TOOL.to_owned() }, needs)
+            world.run(|core, cx, needs| {
+                core.change(cx, Change::Remove { root, name: TOOL.to_owned() }, needs)
             })
         };
         assert_eq!([remove(), remove()], [Ok(()), Err(Refusal::NotPushed(TOOL.to_owned()))]);
@@ -114,7 +117,7 @@ fn what_is_needed_goes_off_site_and_to_each_new_location_until_it_is_swept() {
     assert_eq!(world.offsite, Some([A].into()));
     world.offsite = None;
     world.requests.clear();
-    world.run(|core, _| core.offsite_is(Some("second".to_owned())));
+    world.run(|core, cx, _| core.offsite_is(cx, Some("second".to_owned())));
     world.advance(HOUR);
     let tries =
         world.requests.iter().filter(|(_, it)| it.jobs.iter().any(|it| it.order.goes_offsite()));
@@ -131,11 +134,11 @@ fn what_is_needed_goes_off_site_and_to_each_new_location_until_it_is_swept() {
 #[test]
 fn after_the_loss_of_everything_it_comes_back_even_if_the_backup_is_older_than_the_save() {
     let mut world = with_offsite();
-    world.core.rehearse(true);
+    world.core.get_mut().rehearse(true);
     world.deploy(A);
     assert_eq!(world.offsite, Some([].into()));
     let backup = world.records.clone();
-    world.run(|core, _| core.rehearse(false));
+    world.run(|core, _, _| core.rehearse(false));
     let restored = backup.iter().map(|(path, value)| {
         (path.clone(), without_machines(path, value).unwrap().value.unwrap().to_vec())
     });
@@ -149,9 +152,9 @@ fn after_the_loss_of_everything_it_comes_back_even_if_the_backup_is_older_than_t
 fn an_unwritten_volume_is_remembered_through_a_failover_but_not_through_a_restore() {
     let (mut world, id) = (World::of(&["a"]), VolumeId::named("v").unwrap());
     let volumes = vec![Seeded { id: id.clone(), state: Writes::NoneSoFar }];
-    world.run(|core, _| core.wake());
-    world.run(|core, _| {
-        core.reported(&agent("a"), Report { volumes, ..Report::default() });
+    world.run(|core, cx, _| core.wake(cx));
+    world.run(|core, cx, _| {
+        core.reported(cx, &agent("a"), Report { volumes, ..Report::default() });
     });
     world.lose(&agent("a"));
     for era in [0, 1] {

@@ -133,7 +133,7 @@ fn the_agents_reason_replaces_that_of_a_reconciliation() {
         addresses: Vec::new(),
         is_from_agent: false,
     };
-    world.act(|it| it.updated(&answer));
+    world.act(|core, cx| core.updated(cx, &answer));
     world.report(&task, state);
 
     let job = render::whole(&world.job("/a"));
@@ -158,7 +158,7 @@ fn the_named_cause_of_an_attempt_outranks_its_message_and_outlasts_a_failover() 
             addresses: Vec::new(),
             is_from_agent: true,
         };
-        world.act(|it| it.updated(&update));
+        world.act(|core, cx| core.updated(cx, &update));
         world.fail_over(1);
         let run = render::whole(&world.job("/a")).runs.remove(0);
         assert_eq!((run.exit_status, run.reason.as_deref()), (status, Some(reason)));

@@ -63,7 +63,9 @@ pub(super) fn serving(core: &Marathon) -> BTreeSet<InstanceId> {
 }
 
 fn serves(core: &Marathon, instance: &Instance) -> bool {
-    instance.goal == Goal::Running && instance.is_healthy() && !core.is_being_killed(instance)
+    instance.goal == Goal::Running
+        && instance.is_healthy()
+        && !core.view().is_being_killed(instance)
 }
 
 /// Ends all faults. Then keeps resuming and promoting deployments until every app has the requested number of healthy

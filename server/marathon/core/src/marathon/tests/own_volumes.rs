@@ -361,7 +361,7 @@ fn a_volume_of_an_instance_grows_with_its_use_and_has_the_protection_of_its_app(
     world.wait(70);
     assert_eq!(world.named("web.2~data").whole_size(), 64);
     let protection = Protection { manual_only: true, ..Protection::default() };
-    world.core.volumes.protect(&id(WEB), protection).unwrap();
+    world.core.with_volumes(|volumes, cx| volumes.protect(cx, &id(WEB), protection)).unwrap();
     world.roll_out(changed(3));
     assert_eq!(
         world.core.state.volumes.protection_of(&world.named("web.3~data").owner),

@@ -334,7 +334,8 @@ fn a_projects_files_outlast_its_changes_and_what_a_job_had_does_not() {
     let task = json!({"task": {"container": {"docker": {"image": "i"}, "volumes": [volume]}}});
     let old = job("report", 'a', task);
     let batch = [(old.id().clone(), Some(old))].into();
-    world.core.jobs.impose(&batch, model::RecordWrite::delete("/none".to_owned()));
+    let receipt = model::RecordWrite::delete("/none".to_owned());
+    world.core.with_jobs(|jobs, cx| jobs.impose(cx, &batch, receipt));
     world.send(Command::Tick);
     world.up(shop('b'));
     world.restart();

@@ -15,7 +15,7 @@ use wire::volumes::Activity;
 use crate::copies::pacing::{SOON, Urgency};
 use crate::copies::{Series, SnapshotRequest};
 use crate::parts::Timer;
-use crate::{VolumeSet, Volumes};
+use crate::{Context, VolumeSet, Volumes};
 
 #[derive(Debug, Default)]
 pub(super) struct Automatic {
@@ -57,7 +57,7 @@ impl Automatic {
 
 impl Volumes {
     /// `agent` has said which of its volumes with trees a program has written to.
-    pub fn note_writes(&mut self, agent: &AgentId, reported: &[Seeded]) {
+    pub fn note_writes(&mut self, cx: &mut Context, agent: &AgentId, reported: &[Seeded]) {
         let unwritten = reported.iter().filter(|it| it.state != Writes::Some);
         let unwritten = BTreeSet::from_iter(unwritten.map(|it| it.id.clone()));
         if unwritten.is_empty() {
@@ -65,17 +65,17 @@ impl Volumes {
         } else {
             self.copying.automatic.unwritten.insert(agent.clone(), unwritten);
         }
-        self.settle_given_up(agent, reported);
+        self.settle_given_up(cx, agent, reported);
     }
 
     /// Has a written folder copied before a deploy changes it. If that fails, the deploy goes on, and the failure needs attention.
-    pub(in crate::volumes) fn save_before_sync(&mut self, path: &VolumePath) {
+    pub(in crate::volumes) fn save_before_sync(&mut self, cx: &mut Context, path: &VolumePath) {
         let Some(set) = self.inventory.held_by(path).cloned() else { return };
         let is_written = set.incarnation > 0 && !self.copying.automatic.is_unwritten(&set);
         let is_wanted =
             !self.inventory.protection_of(path).manual_only && !set.copies.holds_up_sync();
         if is_written && is_wanted && self.can_copy(&set) {
-            self.request_snapshots(&set, |it| SnapshotRequest {
+            self.request_snapshots(cx, &set, |it| SnapshotRequest {
                 precedes_sync: it.label == set.label,
                 ..SnapshotRequest::default()
             });
@@ -97,36 +97,36 @@ impl Volumes {
     }
 
     /// Takes a step with a set that nothing else keeps busy. Returns whether it gets automatic snapshots.
-    pub(super) fn advance_automatic(&mut self, set: &VolumeSet) -> bool {
+    pub(super) fn advance_automatic(&mut self, cx: &mut Context, set: &VolumeSet) -> bool {
         if !(self.inventory.protection_of(&set.owner).is_automatic() && self.can_copy(set)) {
             self.copying.automatic.forget(&set.label);
             return false;
         }
-        self.watch_holders(set);
+        self.watch_holders(cx, set);
         let watches = &mut self.copying.automatic.watches;
-        let watch = *watches.entry(set.label.clone()).or_insert(Watch::New(self.env.now));
+        let watch = *watches.entry(set.label.clone()).or_insert(Watch::New(cx.now));
         let due = match watch {
             Watch::Looking(id) => {
-                self.look(set, id);
+                self.look(cx, set, id);
                 return true;
             }
             Watch::New(since) => since + SOON,
             Watch::Resting(since, work) if self.is_crowding(set) => {
                 since + Urgency::Unprotected.rest(work)
             }
-            Watch::Resting(since, work) => since + self.urgency(set).rest(work),
+            Watch::Resting(since, work) => since + self.urgency(cx, set).rest(work),
         };
-        if self.env.now < due {
-            self.env.timers.arm_by(due, Timer::Copies(set.label.clone()));
-        } else if self.may_look(set) {
+        if cx.now < due {
+            cx.timers.arm_by(due, Timer::Copies(set.label.clone()));
+        } else if self.may_look(cx, set) {
             let id = self.env.entropy.next_u64();
             self.copying.automatic.watches.insert(set.label.clone(), Watch::Looking(id));
-            self.look(set, id);
+            self.look(cx, set, id);
         }
         true
     }
 
-    fn urgency(&self, set: &VolumeSet) -> Urgency {
+    fn urgency(&self, cx: &Context, set: &VolumeSet) -> Urgency {
         let has_problem = set.copies.problems.contains_key(&Activity::Snapshot);
         let series = set.copies.series.as_ref();
         let failed = Urgency::Failed(series.map_or(Duration::MAX, |it| {
@@ -139,7 +139,7 @@ impl Volumes {
         let mut holders = series.into_iter().flat_map(|it| it.holders_of(latest));
         let is_at_risk = set.is_exposed()
             || (self.inspections.is_complete && holders.any(|it| !self.is_good_holder(&it.agent)));
-        let lacks_a_place = (is_at_risk && !self.is_well_placed(set))
+        let lacks_a_place = (is_at_risk && !self.is_well_placed(cx, set))
             || (self.inventory.goes_offsite(&set.owner) && !latest.is_offsite());
         if has_problem && series.is_some_and(Series::has_failed) {
             failed
@@ -151,13 +151,13 @@ impl Volumes {
     }
 
     /// Whether the latest snapshot is in as many good places as it could be.
-    pub(super) fn is_well_placed(&self, set: &VolumeSet) -> bool {
+    pub(super) fn is_well_placed(&self, cx: &Context, set: &VolumeSet) -> bool {
         let Some(series) = &set.copies.series else { return false };
         let Some(latest) = series.taken.last() else { return false };
         let wanted = self.inventory.protection_of(&set.owner).copies as usize;
         let others = series.holders_of(latest).filter(|it| it.host != set.host);
         let good = others.filter(|it| self.is_good_holder(&it.agent)).count();
-        good >= self.good_hosts(set).take(wanted).count()
+        good >= self.good_hosts(cx, set).take(wanted).count()
             && (latest.is_offsite() || !self.inventory.goes_offsite(&set.owner))
     }
 
@@ -168,54 +168,57 @@ impl Volumes {
         all
     }
 
-    fn may_look(&mut self, set: &VolumeSet) -> bool {
+    fn may_look(&mut self, cx: &mut Context, set: &VolumeSet) -> bool {
         if self.copying.automatic.is_unwritten(set) && set.copies.series.is_none() {
             return false;
         }
         let group = self.group_of(set);
         group.iter().all(|it| !it.copies.is_busy() && !self.copying.automatic.is_looking_at(it))
-            && (self.is_crowding(set) || self.has_rested(set, &group))
+            && (self.is_crowding(set) || self.has_rested(cx, set, &group))
     }
 
     /// Whether the last snapshot of `group` is long enough ago for what `set` needs.
-    fn has_rested(&mut self, set: &VolumeSet, group: &[Arc<VolumeSet>]) -> bool {
+    fn has_rested(&mut self, cx: &mut Context, set: &VolumeSet, group: &[Arc<VolumeSet>]) -> bool {
         let all = || group.iter().flat_map(|it| &it.copies.series);
-        let urgency = self.urgency(set);
+        let urgency = self.urgency(cx, set);
         // A snapshot that goes to a safer place is taken only once, however long it takes.
         let counted = all().filter(|_| urgency != Urgency::Unprotected);
         let work = Duration::from_millis(counted.map(|it| it.work_ms).fold(0, u64::saturating_add));
         let (last, rest) = (all().map(|it| it.last_id).max(), urgency.rest(work));
-        last.is_none_or(|it| self.has_waited(&set.label, it, rest))
+        last.is_none_or(|it| self.has_waited(cx, &set.label, it, rest))
     }
 
-    fn look(&mut self, set: &VolumeSet, id: u64) {
+    fn look(&mut self, cx: &mut Context, set: &VolumeSet, id: u64) {
         let group = self.group_of(set);
         // Every job names a repository, also one that opens none.
         let job = Job {
             volumes: group.iter().flat_map(|it| &it.volumes).map(|it| it.id.clone()).collect(),
             ..super::job(format!("look-{id}"), "none", None, Order::Fingerprint)
         };
-        let Some(result) = self.pursue(&set.label, (&set.agent, &set.host), job) else { return };
-        let rest = Watch::Resting(self.env.now, self.work_time(&set.label));
+        let Some(result) = self.pursue(cx, &set.label, (&set.agent, &set.host), job) else {
+            return;
+        };
+        let rest = Watch::Resting(cx.now, self.work_time(cx, &set.label));
         self.copying.automatic.watches.extend(group.iter().map(|it| (it.label.clone(), rest)));
         // That ends the job, and sets the timer for the next look.
         self.copying.wake(set.label.clone());
         match result {
             Ok(Outcome::Fingerprints(found)) => {
-                self.looked(set, &group, &BTreeMap::from_iter(found))
+                self.looked(cx, set, &group, &BTreeMap::from_iter(found))
             }
-            other => self.conclude(set, Activity::Snapshot, other.err(), |_| {}),
+            other => self.conclude(cx, set, Activity::Snapshot, other.err(), |_| {}),
         }
     }
 
     fn looked(
         &mut self,
+        cx: &mut Context,
         set: &VolumeSet,
         group: &[Arc<VolumeSet>],
         found: &BTreeMap<VolumeId, Fingerprint>,
     ) {
         if group.iter().any(|it| it.copies.is_busy())
-            || group.iter().filter(|it| self.evict(it)).count() > 0
+            || group.iter().filter(|it| self.evict(cx, it)).count() > 0
         {
             return;
         }
@@ -233,21 +236,21 @@ impl Volumes {
         let is_behind = |it: &Arc<VolumeSet>| {
             fingerprint(it).is_none_or(|now| latest(it).flatten() != Some(now))
                 || it.copies.problems.contains_key(&Activity::Snapshot)
-                || !self.is_well_placed(it)
+                || !self.is_well_placed(cx, it)
         };
         if !group.iter().any(has_data) {
             for it in group.iter().filter(|it| it.copies.problems.contains_key(&Activity::Snapshot))
             {
-                self.conclude(it, Activity::Snapshot, None, |_| {});
+                self.conclude(cx, it, Activity::Snapshot, None, |_| {});
             }
-        } else if group.iter().any(is_behind) && self.has_rested(set, group) {
-            self.request_snapshots(set, |it| SnapshotRequest {
+        } else if group.iter().any(is_behind) && self.has_rested(cx, set, group) {
+            self.request_snapshots(cx, set, |it| SnapshotRequest {
                 fingerprint: fingerprint(it),
                 ..SnapshotRequest::default()
             });
         } else if set.copies.problems.contains_key(&Activity::Thinning) {
             // Without a change, no further snapshot would bring the next attempt.
-            self.change_series(set, |it| it.is_pruning = true);
+            self.change_series(cx, set, |it| it.is_pruning = true);
         }
     }
 }

@@ -10,7 +10,7 @@ use super::leases::LEASE;
 use crate::copies::{Discard, Lease};
 use crate::parts::Timer;
 use crate::records::{self, Path};
-use crate::{Effect, Volumes};
+use crate::{Context, Volumes};
 
 const INTERVAL: Duration = Duration::from_secs(2);
 /// An agent that has been silent for [`LONG_SILENCE`] is asked only so often.
@@ -77,17 +77,18 @@ impl Volumes {
     }
 
     /// For how long an agent has not answered although it could have.
-    pub(in crate::volumes) fn silence_of(&self, agent: &AgentId) -> Duration {
-        let channel = self.copying.channels.all.get(agent).filter(|_| self.env.is_connected());
-        channel.map_or(Duration::ZERO, |it| self.env.now.duration_since(it.reported_at))
+    pub(in crate::volumes) fn silence_of(&self, cx: &Context, agent: &AgentId) -> Duration {
+        let channel = self.copying.channels.all.get(agent).filter(|_| cx.is_connected);
+        channel.map_or(Duration::ZERO, |it| cx.now.duration_since(it.reported_at))
     }
 
-    pub(in crate::volumes) fn open_channel(&mut self, agent: &AgentId) {
-        self.copying.channels.open(agent, self.env.now);
+    pub(in crate::volumes) fn open_channel(&mut self, cx: &Context, agent: &AgentId) {
+        self.copying.channels.open(agent, cx.now);
     }
 
     pub(super) fn update_channels(
         &mut self,
+        cx: &Context,
         label: &InstanceId,
         before: &BTreeSet<AgentId>,
         after: &BTreeSet<AgentId>,
@@ -97,7 +98,7 @@ impl Volumes {
             .union(after)
             .filter(|it| is_new_job || before.contains(*it) != after.contains(*it))
         {
-            let labels = &mut self.copying.channels.open(agent, self.env.now).labels;
+            let labels = &mut self.copying.channels.open(agent, cx.now).labels;
             if after.contains(agent) {
                 labels.insert(label.clone());
             } else {
@@ -107,9 +108,9 @@ impl Volumes {
     }
 
     /// After a new subscription, nobody has been silent yet.
-    pub(in crate::volumes) fn resume_channels(&mut self) {
+    pub(in crate::volumes) fn resume_channels(&mut self, cx: &Context) {
         let Channels { all, due } = &mut self.copying.channels;
-        all.values_mut().for_each(|it| it.reported_at = self.env.now);
+        all.values_mut().for_each(|it| it.reported_at = cx.now);
         due.extend(all.keys().cloned());
         for (label, case) in &mut self.copying.cases {
             case.searches_since = None;
@@ -124,11 +125,11 @@ impl Volumes {
     }
 
     /// An agent reports on its jobs and leases.
-    pub fn reported(&mut self, agent: &AgentId, report: Report) {
-        let is_back = self.silence_of(agent) > 2 * INTERVAL;
+    pub fn reported(&mut self, cx: &mut Context, agent: &AgentId, report: Report) {
+        let is_back = self.silence_of(cx, agent) > 2 * INTERVAL;
         let Some(channel) = self.copying.channels.all.get_mut(agent) else { return };
         let is_new = channel.moment.as_ref().is_none_or(|it| it.process != report.at.process);
-        (channel.reported_at, channel.moment) = (self.env.now, Some(report.at));
+        (channel.reported_at, channel.moment) = (cx.now, Some(report.at));
         channel.statuses = report.jobs.into_iter().collect();
         if report.serial == channel.sent.serial {
             channel.leases = report.leases.into_iter().collect();
@@ -138,32 +139,34 @@ impl Volumes {
             self.copying.channels.hasten(agent);
         }
         if let Some(findings) = &report.findings {
-            self.inspected(agent, findings);
+            self.inspected(cx, agent, findings);
         }
     }
 
     /// Has an agent delete a repository, whenever it can be reached.
     pub(super) fn discard(
         &mut self,
+        cx: &mut Context,
         agent: &AgentId,
         repository: &str,
         known_parts: Option<Vec<String>>,
     ) {
-        let discard = Discard { until: self.env.wall_after(DISCARD_TIMEOUT), known_parts };
-        self.persist(records::put_discard(agent, repository, &discard));
-        self.restore_discard(agent, repository.to_owned(), discard);
+        let discard = Discard { until: cx.wall_after(DISCARD_TIMEOUT), known_parts };
+        cx.persist(records::put_discard(agent, repository, &discard));
+        self.restore_discard(cx, agent, repository.to_owned(), discard);
     }
 
     pub(in crate::volumes) fn restore_discard(
         &mut self,
+        cx: &Context,
         agent: &AgentId,
         repository: String,
         discard: Discard,
     ) {
-        self.copying.channels.open(agent, self.env.now).discards.insert(repository, discard);
+        self.copying.channels.open(agent, cx.now).discards.insert(repository, discard);
     }
 
-    pub(super) fn forget_discard(&mut self, agent: &AgentId, repository: &str) {
+    pub(super) fn forget_discard(&mut self, cx: &mut Context, agent: &AgentId, repository: &str) {
         if self
             .copying
             .channels
@@ -172,19 +175,19 @@ impl Volumes {
             .and_then(|it| it.discards.remove(repository))
             .is_some()
         {
-            self.persist(Path::Discard(agent.clone(), repository.to_owned()).delete());
+            cx.persist(Path::Discard(agent.clone(), repository.to_owned()).delete());
         }
     }
 
     /// Sends the requests that are due. Runs at the end of each of the host's commands.
-    pub fn send_requests(&mut self) {
-        if !self.env.is_connected() {
+    pub fn send_requests(&mut self, cx: &mut Context) {
+        if !cx.is_connected {
             return;
         }
         for agent in std::mem::take(&mut self.copying.channels.due) {
             let interval =
-                if self.silence_of(&agent) < LONG_SILENCE { INTERVAL } else { SLOW_INTERVAL };
-            self.end_discards(&agent);
+                if self.silence_of(cx, &agent) < LONG_SILENCE { INTERVAL } else { SLOW_INTERVAL };
+            self.end_discards(cx, &agent);
             let Some(mut channel) = self.copying.channels.all.remove(&agent) else { continue };
             let mut request = self.request_for(&agent, &channel);
             if (&request.leased, &request.released)
@@ -199,22 +202,22 @@ impl Volumes {
                 || !channel.discards.is_empty()
                 || request.inspection.is_some()
             {
-                self.env.timers.arm(self.env.now + interval, Timer::Channel(agent.clone()));
+                cx.timers.arm(cx.now + interval, Timer::Channel(agent.clone()));
                 self.copying.channels.all.insert(agent.clone(), channel);
             }
-            self.env.effects.push(Effect::Tell(agent, request));
+            cx.send(&agent, request);
         }
     }
 
-    fn end_discards(&mut self, agent: &AgentId) {
+    fn end_discards(&mut self, cx: &mut Context, agent: &AgentId) {
         let Some(channel) = self.copying.channels.all.get(agent) else { return };
         let is_over = |(repository, Discard { until, .. }): &(&String, &Discard)| {
             let status = channel.statuses.get(&discard_id(repository, *until));
-            *until < self.env.wall || matches!(status, Some(Status::Ended(_)))
+            *until < cx.wall || matches!(status, Some(Status::Ended(_)))
         };
         let over: Vec<_> =
             channel.discards.iter().filter(is_over).map(|(it, _)| it.clone()).collect();
-        over.iter().for_each(|repository| self.forget_discard(agent, repository));
+        over.iter().for_each(|repository| self.forget_discard(cx, agent, repository));
     }
 
     fn request_for(&self, agent: &AgentId, channel: &Channel) -> Request {

@@ -11,7 +11,7 @@ use wire::volumes::Activity;
 
 use crate::copies::eviction::Reach;
 use crate::copies::{Duty, Holder};
-use crate::{VolumeSet, Volumes};
+use crate::{Context, VolumeSet, Volumes};
 
 /// How long an eviction gets to show on the disk, before a volume's last snapshot goes.
 const EFFECT: Duration = Duration::from_secs(10);
@@ -22,9 +22,9 @@ impl Volumes {
     }
 
     /// Has the holders of `set` inspected, which may have no volumes of their own.
-    pub(super) fn watch_holders(&mut self, set: &VolumeSet) {
+    pub(super) fn watch_holders(&mut self, cx: &Context, set: &VolumeSet) {
         for holder in set.copies.series.iter().flat_map(|it| &it.holders) {
-            self.inspect_regularly(&holder.agent);
+            self.inspect_regularly(cx, &holder.agent);
         }
     }
 
@@ -49,10 +49,11 @@ impl Volumes {
     }
 
     /// Returns whether copies of `set` are being deleted.
-    pub(super) fn evict(&mut self, set: &VolumeSet) -> bool {
+    pub(super) fn evict(&mut self, cx: &mut Context, set: &VolumeSet) -> bool {
         let older = self.crowded(set, Reach::Older);
         let is_last = older.is_none();
-        let last = || self.crowded(set, Reach::All).filter(|(it, ..)| self.is_last_resort(set, it));
+        let last =
+            || self.crowded(set, Reach::All).filter(|(it, ..)| self.is_last_resort(cx, set, it));
         let (Some((holder, place, ids)), Some(series)) = (older.or_else(last), &set.copies.series)
         else {
             return false;
@@ -67,22 +68,24 @@ impl Volumes {
         if !series.is_pruning {
             let own = series.holders.iter_mut().filter(|it| it.agent == holder.agent);
             own.for_each(|it| it.duty = Duty::Retired);
-            self.dismiss_holders(&mut series);
+            self.dismiss_holders(cx, &mut series);
         }
-        self.copying.evicted_at.insert(holder.agent.clone(), self.env.now);
+        self.copying.evicted_at.insert(holder.agent.clone(), cx.now);
         if is_last {
             let problem = format!(
                 "its latest snapshot has been deleted, because the disk of {host} is full; free some space there, or add an agent"
             );
-            self.conclude(set, Activity::Snapshot, Some(problem), |it| it.series = Some(series));
+            self.conclude(cx, set, Activity::Snapshot, Some(problem), |it| {
+                it.series = Some(series)
+            });
         } else {
-            self.change_copies(set, |it| it.series = Some(series));
+            self.change_copies(cx, set, |it| it.series = Some(series));
         }
         true
     }
 
     /// Whether no other agent takes the snapshot of `set`, and all other copies that could leave `holder` have left.
-    fn is_last_resort(&self, set: &VolumeSet, holder: &Holder) -> bool {
+    fn is_last_resort(&self, cx: &Context, set: &VolumeSet, holder: &Holder) -> bool {
         let has_more_to_give = |other: &VolumeSet| {
             let (Some(series), Some(place)) = (&other.copies.series, &holder.place) else {
                 return false;
@@ -92,8 +95,8 @@ impl Volumes {
                     || !series.evictable(place, &other.host, Reach::Older).is_empty())
         };
         let evicted_at = self.copying.evicted_at.get(&holder.agent);
-        (self.is_well_placed(set) || set.copies.problems.contains_key(&Activity::Snapshot))
-            && evicted_at.is_none_or(|at| self.env.now.duration_since(*at) >= EFFECT)
+        (self.is_well_placed(cx, set) || set.copies.problems.contains_key(&Activity::Snapshot))
+            && evicted_at.is_none_or(|at| cx.now.duration_since(*at) >= EFFECT)
             && !self.sets.all().any(|it| has_more_to_give(it))
     }
 }

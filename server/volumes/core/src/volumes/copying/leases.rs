@@ -12,7 +12,7 @@ use model::copying::LeaseStatus;
 use wire::volumes::{Activity, LEASE_SECONDS};
 
 use crate::copies::Lease;
-use crate::{VolumeSet, Volumes};
+use crate::{Context, VolumeSet, Volumes};
 
 pub(super) const LEASE: Duration = Duration::from_secs(LEASE_SECONDS as u64);
 /// For a clock that is 10 % slow, and for the kill itself.
@@ -20,8 +20,8 @@ const MARGIN: Duration = Duration::from_secs(4);
 
 impl Volumes {
     /// Whether every lease of an agent has ended.
-    pub(super) fn is_fenced(&self, agent: &AgentId) -> bool {
-        self.silence_of(agent) >= LEASE + MARGIN
+    pub(super) fn is_fenced(&self, cx: &Context, agent: &AgentId) -> bool {
+        self.silence_of(cx, agent) >= LEASE + MARGIN
     }
 
     pub(super) fn wants_lease(&self, set: &VolumeSet) -> bool {
@@ -39,7 +39,7 @@ impl Volumes {
     }
 
     /// Returns whether the record has changed.
-    pub(super) fn advance_lease(&mut self, set: &VolumeSet) -> bool {
+    pub(super) fn advance_lease(&mut self, cx: &mut Context, set: &VolumeSet) -> bool {
         let is_wanted = self.wants_lease(set);
         let statuses =
             set.volumes.iter().map(|it| self.copying.channels.lease(&set.agent, &it.id, is_wanted));
@@ -60,7 +60,7 @@ impl Volumes {
         let problem = problem.filter(|_| is_wanted && lease != Lease::On);
         let has_changed = lease != set.copies.lease || problem.is_some() != known.is_some();
         if has_changed {
-            self.conclude(set, Activity::Lease, problem, |it| it.lease = lease);
+            self.conclude(cx, set, Activity::Lease, problem, |it| it.lease = lease);
             self.copying.channels.hasten(&set.agent);
         }
         has_changed

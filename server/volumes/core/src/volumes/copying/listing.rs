@@ -10,7 +10,7 @@ use wire::volumes::{Activity, Reason};
 
 use crate::copies::{Duty, Holder, Reading, Series, SnapshotRequest, Taken};
 use crate::parts::Timer;
-use crate::{Conflict, VolumeSet, Volumes};
+use crate::{Conflict, Context, VolumeSet, Volumes};
 
 /// The wait before a place that has not answered is tried again.
 const RETRY: Duration = Duration::from_secs(60);
@@ -41,6 +41,7 @@ impl Volumes {
     /// a lost volume stay, since the old disk may yet return with the only copy.
     pub(in crate::volumes) fn forget_vanished_copies(
         &mut self,
+        cx: &mut Context,
         agent: &AgentId,
         findings: &Findings,
     ) {
@@ -55,7 +56,7 @@ impl Volumes {
                 && !self.inventory.is_lost(set)
         });
         for set in Vec::from_iter(concerned.cloned()) {
-            self.change_series(&set, |series| {
+            self.change_series(cx, &set, |series| {
                 adopt(series, place, Vec::new());
                 series.holders.retain(|it| !is_replaced(it));
             });
@@ -63,11 +64,11 @@ impl Volumes {
     }
 
     /// Returns whether the set has to wait for a listing.
-    pub(super) fn begin_due_listing(&mut self, set: &VolumeSet) -> bool {
+    pub(super) fn begin_due_listing(&mut self, cx: &mut Context, set: &VolumeSet) -> bool {
         let Some(mut series) = set.copies.series.clone() else { return false };
         let is_due = series.awaits_listing
             || (!series.unlisted.is_empty()
-                && self.has_waited(&set.label, series.listed_at, RETRY));
+                && self.has_waited(cx, &set.label, series.listed_at, RETRY));
         if !is_due || self.is_resyncing() {
             return is_due;
         }
@@ -88,13 +89,13 @@ impl Volumes {
         let is_held =
             |place: &Place| series.holders.iter().any(|it| it.place.as_ref() == Some(place));
         series.unlisted.retain(|it| *it == Place::Offsite || is_held(it));
-        (series.reading, series.listed_at) = (Some(Reading::List), self.env.wall.as_millis());
-        self.change_copies(set, |it| it.series = Some(series));
+        (series.reading, series.listed_at) = (Some(Reading::List), cx.wall.as_millis());
+        self.change_copies(cx, set, |it| it.series = Some(series));
         true
     }
 
-    pub(super) fn list_snapshots(&mut self, set: &VolumeSet, series: &Series) {
-        let Some(result) = self.ask_for_list(set, series) else { return };
+    pub(super) fn list_snapshots(&mut self, cx: &mut Context, set: &VolumeSet, series: &Series) {
+        let Some(result) = self.ask_for_list(cx, set, series) else { return };
         let failed = |problem: String| {
             series.unlisted.iter().map(|it| (it.clone(), Err(problem.clone()))).collect()
         };
@@ -119,12 +120,13 @@ impl Volumes {
         if set.is_held() && series.generation > set.lineage.generation {
             set.disk.conflict.get_or_insert(Conflict::Superseded(Reason::Lost));
         }
-        self.conclude(&set, Activity::Listing, problem, |it| it.series = Some(series));
+        self.conclude(cx, &set, Activity::Listing, problem, |it| it.series = Some(series));
     }
 
     /// Any agent can list, so the set's own machine may be lost.
     fn ask_for_list(
         &mut self,
+        cx: &mut Context,
         set: &VolumeSet,
         series: &Series,
     ) -> Option<Result<Outcome, String>> {
@@ -132,21 +134,21 @@ impl Volumes {
         let (own, others) =
             (agents.get_key_value(&set.agent), agents.iter().filter(|it| *it.0 != set.agent));
         let all = own.filter(|_| !self.inventory.is_lost(set)).into_iter().chain(others).chain(own);
-        let mut answering = all.filter(|(id, _)| !self.is_fenced(id));
+        let mut answering = all.filter(|(id, _)| !self.is_fenced(cx, id));
         match answering.next().map(|(id, it)| (id.clone(), it.has_answered)) {
             Some((agent, true)) => {
                 let order = Order::List { at: series.unlisted.clone(), parts: set.volumes.len() };
                 let id = format!("{}/list-{}-{}", series.id, series.listed_at, set.label);
                 let (host, job) = (self.host_of(&agent), super::job(id, &series.id, None, order));
-                return self.pursue(&set.label, (&agent, &host), job);
+                return self.pursue(cx, &set.label, (&agent, &host), job);
             }
-            Some((agent, false)) => self.inspect(&agent, None),
+            Some((agent, false)) => self.inspect(cx, &agent, None),
             None if agents.is_empty() => {}
             None => {
                 return Some(Err("no agent answers; start one".to_owned()));
             }
         }
-        self.env.timers.arm_by(self.env.now + POLL, Timer::Copies(set.label.clone()));
+        cx.timers.arm_by(cx.now + POLL, Timer::Copies(set.label.clone()));
         None
     }
 }

@@ -10,7 +10,7 @@ use proto::mesos::v1::offer::Operation;
 use run_spec::VersionedRunSpec;
 
 use crate::copies::{Purpose, Transfer};
-use crate::{Lifecycle, Owner, VolumeSet, Volumes, role_within};
+use crate::{Context, Lifecycle, Owner, VolumeSet, Volumes, role_within};
 
 /// How long a transfer looks for an agent.
 const SEARCH: Duration = Duration::from_secs(15);
@@ -21,8 +21,8 @@ const DISGRACE: Duration = Duration::from_secs(15);
 pub(super) type Reserved = Result<(VolumeSet, Vec<Operation>), Vec<RejectReason>>;
 
 impl Volumes {
-    pub(super) fn await_place(&mut self, set: &VolumeSet, transfer: &Transfer) {
-        if !self.has_searched(&set.label, SEARCH) {
+    pub(super) fn await_place(&mut self, cx: &mut Context, set: &VolumeSet, transfer: &Transfer) {
+        if !self.has_searched(cx, &set.label, SEARCH) {
             return;
         }
         let reasons: Vec<_> =
@@ -46,21 +46,30 @@ impl Volumes {
                 "the instance fits on no other agent ({reasons}); make room, or loosen its constraints"
             ),
         };
-        self.abandon(set, Some(problem));
+        self.abandon(cx, set, Some(problem));
     }
 
     /// Places the transfers that wait for an agent on `offer`, and takes from that what they reserve.
-    pub(in crate::volumes) fn place_transfers(&mut self, offer: &mut Offer) -> Vec<Operation> {
+    pub(in crate::volumes) fn place_transfers(
+        &mut self,
+        cx: &mut Context,
+        offer: &mut Offer,
+    ) -> Vec<Operation> {
         let is_searching = |label: &&InstanceId| {
             self.copying.cases.get(*label).is_some_and(|it| it.searches_since.is_some())
         };
         let sources =
             self.copying.transfers.keys().filter(is_searching).filter_map(|it| self.set(it));
         let sources: Vec<_> = sources.collect();
-        sources.iter().filter_map(|set| self.place_transfer(set, offer)).flatten().collect()
+        sources.iter().filter_map(|set| self.place_transfer(cx, set, offer)).flatten().collect()
     }
 
-    fn place_transfer(&mut self, set: &VolumeSet, offer: &mut Offer) -> Option<Vec<Operation>> {
+    fn place_transfer(
+        &mut self,
+        cx: &mut Context,
+        set: &VolumeSet,
+        offer: &mut Offer,
+    ) -> Option<Vec<Operation>> {
         let transfer = set
             .copies
             .transfer
@@ -76,15 +85,15 @@ impl Volumes {
             }
             None => {
                 !is_in_place
-                    && !self.copying.peers.has_failed_within(&offer.agent, self.env.now, DISGRACE)
+                    && !self.copying.peers.has_failed_within(&offer.agent, cx.now, DISGRACE)
             }
         };
         let reserved = match &transfer.owner {
             Owner::App(app) if is_candidate => {
-                self.reserve_for_app(set, transfer, app, offer, is_in_place)?
+                self.reserve_for_app(cx, set, transfer, app, offer, is_in_place)?
             }
             Owner::Name(path) if is_candidate && offer.role == set.role => {
-                self.reserve_for_name(set, transfer, path, offer)?
+                self.reserve_for_name(cx, set, transfer, path, offer)?
             }
             Owner::App(_) | Owner::Name(_) => return None,
         };
@@ -96,13 +105,14 @@ impl Volumes {
             target: Some((target.label.clone(), offer.host.clone())),
             ..transfer.clone()
         };
-        self.change_copies(set, |it| it.transfer = Some(transfer));
-        self.store(VolumeSet { lifecycle: Lifecycle::Incoming, ..target });
+        self.change_copies(cx, set, |it| it.transfer = Some(transfer));
+        self.store(cx, VolumeSet { lifecycle: Lifecycle::Incoming, ..target });
         Some(operations)
     }
 
     fn reserve_for_app(
         &mut self,
+        cx: &Context,
         set: &VolumeSet,
         transfer: &Transfer,
         app: &AppId,
@@ -111,12 +121,12 @@ impl Volumes {
     ) -> Option<Reserved> {
         let definition =
             self.apps.get(app).filter(|it| role_within(it.spec.role()) == offer.role).cloned()?;
-        let placement = match self.fit_transfer(set, transfer, &definition, offer, is_in_place) {
+        let placement = match self.fit_transfer(cx, set, transfer, &definition, offer, is_in_place)
+        {
             Ok(placement) => placement,
             Err(reasons) => return Some(Err(reasons)),
         };
-        let empty =
-            VolumeSet::new(app.into(), self.new_label(&transfer.owner), offer, self.env.wall);
+        let empty = VolumeSet::new(app.into(), self.new_label(cx, &transfer.owner), offer, cx.wall);
         let (mut target, operations, _) =
             self.reserve(empty, &definition.spec, offer, &placement)?;
         if is_in_place {
@@ -129,6 +139,7 @@ impl Volumes {
 
     fn fit_transfer(
         &mut self,
+        cx: &Context,
         set: &VolumeSet,
         transfer: &Transfer,
         definition: &VersionedRunSpec,
@@ -138,7 +149,7 @@ impl Volumes {
         if is_in_place {
             return matching::place_volumes(&definition.spec, &offer.resources);
         }
-        if self.avoids(offer) {
+        if self.avoids(cx, offer) {
             return Err(vec![RejectReason::AgentMaintenance]);
         }
         let is_leaving = |it: &VolumeSet| {

@@ -9,8 +9,8 @@ use super::transfer_groups::Member;
 use crate::copies::{Lease, Purpose, Reading, SnapshotRequest, Transfer};
 use crate::records::{self, Path};
 use crate::{
-    CopyChange, CopyRefusal, HostFolder, Inventory, Owner, Refusal, Restore, VolumeRefusal,
-    VolumeSet, Volumes,
+    Context, CopyChange, CopyRefusal, HostFolder, Inventory, Owner, Refusal, Restore,
+    VolumeRefusal, VolumeSet, Volumes,
 };
 
 impl Volumes {
@@ -18,9 +18,14 @@ impl Volumes {
     ///
     /// # Errors
     /// If the app does not exist, or has no volumes.
-    pub fn protect(&mut self, app: &AppId, protection: Protection) -> Result<(), Refusal> {
+    pub fn protect(
+        &mut self,
+        cx: &mut Context,
+        app: &AppId,
+        protection: Protection,
+    ) -> Result<(), Refusal> {
         if app.is_root() {
-            self.persist(records::put_default_protection(&protection));
+            cx.persist(records::put_default_protection(&protection));
             self.inventory.default_protection = protection;
             return Ok(());
         }
@@ -32,30 +37,35 @@ impl Volumes {
             return Err(CopyRefusal::NoVolumes(app.clone()).into());
         }
         owners.extend(owners.is_empty().then(|| app.into()));
-        owners.iter().for_each(|it| self.protect_owner(it, protection));
+        owners.iter().for_each(|it| self.protect_owner(cx, it, protection));
         Ok(())
     }
 
-    pub(in crate::volumes) fn protect_owner(&mut self, owner: &Owner, protection: Protection) {
-        self.store_protection(owner, protection);
+    pub(in crate::volumes) fn protect_owner(
+        &mut self,
+        cx: &mut Context,
+        owner: &Owner,
+        protection: Protection,
+    ) {
+        self.store_protection(cx, owner, protection);
         for set in Vec::from_iter(self.inventory.of(owner).filter(|it| it.is_held()).cloned()) {
             self.copying.wake(set.label.clone());
-            self.describe_anew(Arc::unwrap_or_clone(set));
+            self.describe_anew(cx, Arc::unwrap_or_clone(set));
         }
-        self.announce(owner);
+        self.announce(cx, owner);
     }
 
     /// Drops the protection of a destroyed app or a deleted name, unless its data could still come back.
-    pub fn forget_owner(&mut self, owner: &Owner) {
+    pub fn forget_owner(&mut self, cx: &mut Context, owner: &Owner) {
         if !self.inventory.sets.contains_key(owner) {
-            self.store_protection(owner, Protection::default());
+            self.store_protection(cx, owner, Protection::default());
         }
     }
 
     /// Runs before volumes are made. An owner that holds some already may have been left unprotected on purpose.
     ///
     /// A rescue needs all volumes of a task, so a further one is protected like the others. So is that of a further instance.
-    pub(in crate::volumes) fn protect_by_default(&mut self, owner: &Owner) {
+    pub(in crate::volumes) fn protect_by_default(&mut self, cx: &mut Context, owner: &Owner) {
         if !self.inventory.protections.contains_key(owner)
             && self.inventory.held_by(owner).is_none()
         {
@@ -63,18 +73,18 @@ impl Volumes {
             let linked = (self.inventory.is_host_path(owner).then_some(of_path))
                 .or_else(|| self.protection_of_first_instance(owner))
                 .or_else(|| self.protection_of_linked(owner));
-            self.store_protection(owner, linked.unwrap_or(self.inventory.default_protection));
+            self.store_protection(cx, owner, linked.unwrap_or(self.inventory.default_protection));
         }
     }
 
     /// The same for a volume that was made on its own, and has now got its only user.
-    pub(in crate::volumes) fn protect_like_linked(&mut self, owner: &Owner) {
+    pub(in crate::volumes) fn protect_like_linked(&mut self, cx: &mut Context, owner: &Owner) {
         if !self.inventory.protections.contains_key(owner)
             && self.inventory.held_by(owner).is_some()
             && self.inventory.users_of(owner).len() == 1
             && let Some(protection) = self.protection_of_linked(owner)
         {
-            self.protect_owner(owner, protection);
+            self.protect_owner(cx, owner, protection);
         }
     }
 
@@ -96,17 +106,23 @@ impl Volumes {
         stored.map(|it| Protection { onsite_only: false, ..*it }).find(|it| !it.manual_only)
     }
 
-    pub(in crate::volumes) fn store_protection(&mut self, owner: &Owner, protection: Protection) {
+    pub(in crate::volumes) fn store_protection(
+        &mut self,
+        cx: &mut Context,
+        owner: &Owner,
+        protection: Protection,
+    ) {
         if protection != Protection::default() {
-            self.persist(records::put_protection(owner, &protection));
+            cx.persist(records::put_protection(owner, &protection));
             self.inventory.protections.insert(owner.clone(), protection);
         } else if self.inventory.protections.remove(owner).is_some() {
-            self.persist(Path::Protection(owner.clone()).delete());
+            cx.persist(Path::Protection(owner.clone()).delete());
         }
     }
 
     pub(in crate::volumes) fn change_copy(
         &mut self,
+        cx: &mut Context,
         set: &VolumeSet,
         uuid: &str,
         change: CopyChange,
@@ -121,7 +137,7 @@ impl Volumes {
                 self.inventory.check_usable(set)?;
                 let request =
                     SnapshotRequest { is_manual: true, user, ..SnapshotRequest::default() };
-                self.request_snapshots(set, |_| request.clone());
+                self.request_snapshots(cx, set, |_| request.clone());
             }
             CopyChange::Renew { user } => {
                 self.inventory.check_usable(set)?;
@@ -131,13 +147,14 @@ impl Volumes {
                 let mut renewed = set.clone();
                 let copies = Arc::make_mut(&mut renewed.copies);
                 copies.former = copies.series.take();
-                let id = self.env.wall.as_millis();
+                let id = cx.wall.as_millis();
                 self.request_snapshot(
+                    cx,
                     &renewed,
                     SnapshotRequest { id, is_manual: true, user, ..SnapshotRequest::default() },
                 );
             }
-            CopyChange::Verify => self.verify(set)?,
+            CopyChange::Verify => self.verify(cx, set)?,
             CopyChange::Move { host } => {
                 self.inventory.check_usable(set)?;
                 if host.as_deref() == Some(&set.host) {
@@ -146,10 +163,10 @@ impl Volumes {
                 if host.is_none() && self.inventory.is_of_its_machine(&set.owner) {
                     return Err(CopyRefusal::OfItsMachine(set.host.to_string()).into());
                 }
-                self.begin_group(set, Purpose::Move, &self.inventory.moving_with(set)?, host);
+                self.begin_group(cx, set, Purpose::Move, &self.inventory.moving_with(set)?, host);
             }
-            CopyChange::Restore(restore) => self.restore_snapshot(set, restore)?,
-            CopyChange::Import(stream) => self.import(set, stream)?,
+            CopyChange::Restore(restore) => self.restore_snapshot(cx, set, restore)?,
+            CopyChange::Import(stream) => self.import(cx, set, stream)?,
             CopyChange::Export(stream) => self.export(set, uuid, stream)?,
             CopyChange::Cancel => {
                 match set.copies.transfer.as_ref().ok_or(CopyRefusal::NoTransfer)?.purpose {
@@ -160,24 +177,31 @@ impl Volumes {
                     Purpose::Move
                     | Purpose::Restore { .. }
                     | Purpose::Copy { .. }
-                    | Purpose::Import => self.abandon(set, None),
+                    | Purpose::Import => self.abandon(cx, set, None),
                 }
             }
         }
         Ok(())
     }
 
-    fn verify(&mut self, set: &VolumeSet) -> Result<(), CopyRefusal> {
+    fn verify(&mut self, cx: &mut Context, set: &VolumeSet) -> Result<(), CopyRefusal> {
         self.inventory.check_usable(set)?;
         let series = set.copies.series.as_ref().filter(|it| !it.taken.is_empty());
         match series.ok_or(CopyRefusal::NoSnapshots)?.reading {
             Some(Reading::Verify) => {}
-            Some(Reading::List | Reading::Check) | None => self.begin_check(set, Reading::Verify),
+            Some(Reading::List | Reading::Check) | None => {
+                self.begin_check(cx, set, Reading::Verify)
+            }
         }
         Ok(())
     }
 
-    fn restore_snapshot(&mut self, set: &VolumeSet, restore: Restore) -> Result<(), Refusal> {
+    fn restore_snapshot(
+        &mut self,
+        cx: &mut Context,
+        set: &VolumeSet,
+        restore: Restore,
+    ) -> Result<(), Refusal> {
         let purpose = self.inventory.plan_restore(set, &restore)?;
         let owner = restore.to.clone().unwrap_or_else(|| set.owner.clone());
         match &owner {
@@ -201,13 +225,13 @@ impl Volumes {
         let host = restore.host.or_else(|| stays.then(|| set.host.to_string()));
         // A person's choice goes before a rescue.
         for label in others.iter().flatten().map(|(it, _)| &it.label).chain([&set.label]) {
-            self.set(label).iter().for_each(|it| self.abandon(it, None));
+            self.set(label).iter().for_each(|it| self.abandon(cx, it, None));
         }
         if let Some(others) = others {
-            self.begin_group(set, purpose, &others, host);
+            self.begin_group(cx, set, purpose, &others, host);
         } else {
-            let transfer = Transfer { owner, ..self.new_transfer(set, purpose, host) };
-            self.begin_transfer(set, transfer);
+            let transfer = Transfer { owner, ..self.new_transfer(cx, set, purpose, host) };
+            self.begin_transfer(cx, set, transfer);
         }
         Ok(())
     }

@@ -10,7 +10,7 @@ use wire::volumes::Activity;
 use crate::copies::pacing::{RETRY, Urgency};
 use crate::copies::{Duty, Reading, Series, SnapshotRequest, Taken, thinning};
 use crate::parts::Timer;
-use crate::{VolumeSet, Volumes};
+use crate::{Context, VolumeSet, Volumes};
 
 const SUSPECT: &str = "the last check of its repositories has failed, so this snapshot may not be restorable; run `ekiden volume \
     verify`, and if that fails too, take a snapshot with --new_repository";
@@ -37,35 +37,35 @@ impl Volumes {
     }
 
     /// The off-site repository has a new location, which has none of the snapshots so far.
-    pub fn offsite_moved(&mut self) {
+    pub fn offsite_moved(&mut self, cx: &mut Context) {
         for set in Vec::from_iter(self.sets.all().cloned()) {
             let is_concerned = set.is_held() && self.inventory.goes_offsite(&set.owner);
             if is_concerned && set.copies.series.as_ref().is_some_and(|it| it.queued.is_none()) {
                 // A queued request waits for a transfer or another snapshot, and outlasts a failover.
                 let request =
-                    SnapshotRequest { id: self.env.wall.as_millis(), ..SnapshotRequest::default() };
-                self.change_series(&set, |it| it.queued = Some(request));
+                    SnapshotRequest { id: cx.wall.as_millis(), ..SnapshotRequest::default() };
+                self.change_series(cx, &set, |it| it.queued = Some(request));
             }
         }
     }
 
-    pub(super) fn begin_due_snapshot(&mut self, set: &VolumeSet) {
+    pub(super) fn begin_due_snapshot(&mut self, cx: &mut Context, set: &VolumeSet) {
         let is_usable = set.is_held()
             && set.is_confirmed
             && !self.inventory.is_lost(set)
             && !self.inventory.only_reads(set);
         if let Some(queued) = set.copies.series.as_ref().and_then(|it| it.queued.as_ref()) {
-            return self.request_snapshot(set, queued.clone());
+            return self.request_snapshot(cx, set, queued.clone());
         }
-        if self.advance_automatic(set) {
+        if self.advance_automatic(cx, set) {
             return;
         }
         let Some(wait) = self.next_snapshot_after(set).filter(|_| is_usable) else { return };
         let last = set.copies.series.as_ref().map(|it| it.last_id);
-        if last.is_none_or(|it| self.has_waited(&set.label, it, wait))
+        if last.is_none_or(|it| self.has_waited(cx, &set.label, it, wait))
             && self.in_step_with(set).iter().all(|it| !it.copies.is_busy())
         {
-            self.request_snapshots(set, |_| SnapshotRequest::default());
+            self.request_snapshots(cx, set, |_| SnapshotRequest::default());
         }
     }
 
@@ -89,14 +89,15 @@ impl Volumes {
     /// Asks for a snapshot of `set` and of those that are in step with it. The requests get one id.
     pub(super) fn request_snapshots(
         &mut self,
+        cx: &mut Context,
         set: &VolumeSet,
         request: impl Fn(&VolumeSet) -> SnapshotRequest,
     ) {
         let others = self.in_step_with(set);
         let all = || others.iter().map(|it| &**it).chain([set]);
         let earliest = all().flat_map(|it| &it.copies.series).map(|it| it.last_id + 1);
-        let id = earliest.fold(self.env.wall.as_millis(), i64::max);
-        all().for_each(|it| self.request_snapshot(it, SnapshotRequest { id, ..request(it) }));
+        let id = earliest.fold(cx.wall.as_millis(), i64::max);
+        all().for_each(|it| self.request_snapshot(cx, it, SnapshotRequest { id, ..request(it) }));
     }
 
     /// How long after the last attempt another is due, if ever.
@@ -122,8 +123,13 @@ impl Volumes {
         }
     }
 
-    pub(super) fn request_snapshot(&mut self, set: &VolumeSet, request: SnapshotRequest) {
-        let (wall, known) = (self.env.wall, set.copies.series.clone());
+    pub(super) fn request_snapshot(
+        &mut self,
+        cx: &mut Context,
+        set: &VolumeSet,
+        request: SnapshotRequest,
+    ) {
+        let (wall, known) = (cx.wall, set.copies.series.clone());
         let mut series = known.unwrap_or_else(|| Series {
             id: self.env.entropy.random_uuid(),
             since: wall,
@@ -142,18 +148,23 @@ impl Volumes {
         } else {
             (series.last_id, series.wanted, series.queued) = (request.id, Some(request), None);
         }
-        self.change_copies(set, |it| it.series = Some(series));
+        self.change_copies(cx, set, |it| it.series = Some(series));
     }
 
-    pub(super) fn change_series(&mut self, set: &VolumeSet, change: impl FnOnce(&mut Series)) {
-        self.change_copies(set, |it| it.series.iter_mut().next().map_or((), change));
+    pub(super) fn change_series(
+        &mut self,
+        cx: &mut Context,
+        set: &VolumeSet,
+        change: impl FnOnce(&mut Series),
+    ) {
+        self.change_copies(cx, set, |it| it.series.iter_mut().next().map_or((), change));
     }
 
     /// Goes on with the pruning, the snapshot or the reading that is under way.
-    pub(super) fn advance_series(&mut self, set: &VolumeSet) {
+    pub(super) fn advance_series(&mut self, cx: &mut Context, set: &VolumeSet) {
         let Some(series) = &set.copies.series else { return };
         if series.reading == Some(Reading::List) {
-            return self.list_snapshots(set, series);
+            return self.list_snapshots(cx, set, series);
         }
         if self.inventory.is_lost(set) || !set.is_held() {
             let problem = series
@@ -172,19 +183,19 @@ impl Volumes {
             };
             series.unlisted.retain(|it| !unreported.contains(it));
             series.unlisted.extend(unreported);
-            return self.conclude(set, Activity::Snapshot, problem, |it| {
+            return self.conclude(cx, set, Activity::Snapshot, problem, |it| {
                 it.series = it.former.take().or(Some(series))
             });
         }
         match &series.wanted {
             _ if self.inventory.only_reads(set) && series.reading.is_none() => {
-                self.change_series(set, |it| {
+                self.change_series(cx, set, |it| {
                     (it.wanted, it.queued, it.is_pruning) = Default::default()
                 });
             }
-            _ if series.is_pruning => self.prune(set, series),
-            Some(request) => self.take(set, series, request),
-            None => self.check(set, series),
+            _ if series.is_pruning => self.prune(cx, set, series),
+            Some(request) => self.take(cx, set, series, request),
+            None => self.check(cx, set, series),
         }
     }
 
@@ -210,7 +221,13 @@ impl Volumes {
         active.filter_map(|it| it.place.clone()).chain(offsite).collect()
     }
 
-    fn take(&mut self, set: &VolumeSet, series: &Series, request: &SnapshotRequest) {
+    fn take(
+        &mut self,
+        cx: &mut Context,
+        set: &VolumeSet,
+        series: &Series,
+        request: &SnapshotRequest,
+    ) {
         let id = take_id(series, request);
         let has_begun = self.copying.channels.status(&set.agent, &id).is_some();
         // Linked volumes take turns, the oldest request first: the end of one pause would end the other too.
@@ -224,8 +241,8 @@ impl Volumes {
         };
         let is_first =
             |it: &Arc<VolumeSet>| requested(it)[0].is_some_and(|id| (id, &it.label) < turn);
-        if !has_begun && (!self.has_holders(set, series) || others.iter().any(is_first)) {
-            self.env.timers.arm_by(self.env.now + TURN_POLL, Timer::Copies(set.label.clone()));
+        if !has_begun && (!self.has_holders(cx, set, series) || others.iter().any(is_first)) {
+            cx.timers.arm_by(cx.now + TURN_POLL, Timer::Copies(set.label.clone()));
             return;
         }
         let to = self.places(set, series);
@@ -238,12 +255,12 @@ impl Volumes {
             let with = others.iter().filter(|it| requested(it).contains(&Some(request.id)));
             let job =
                 self.take_job(set, (series, request), to, &Vec::from_iter(with.map(|it| &**it)));
-            let Some(result) = self.pursue(&set.label, (&set.agent, &set.host), job) else {
+            let Some(result) = self.pursue(cx, &set.label, (&set.agent, &set.host), job) else {
                 return;
             };
             result
         };
-        let work_ms = self.work_time(&set.label).as_millis().try_into().unwrap_or(u64::MAX);
+        let work_ms = self.work_time(cx, &set.label).as_millis().try_into().unwrap_or(u64::MAX);
         let mut series = Series { wanted: None, work_ms, ..series.clone() };
         let problem = match result {
             Ok(Outcome::Copied { pause_ms, copies }) => {
@@ -253,7 +270,7 @@ impl Volumes {
                     pause_ms,
                     copies: Vec::new(),
                 };
-                self.record(set, &mut series, taken, copies)
+                self.record(cx, set, &mut series, taken, copies)
             }
             other => other.err(),
         };
@@ -261,14 +278,14 @@ impl Volumes {
         let is_suspect =
             set.copies.former.is_none() && set.copies.problems.contains_key(&Activity::Check);
         let problem = problem.or_else(|| is_suspect.then(|| SUSPECT.to_owned()));
-        self.dismiss_holders(&mut series);
+        self.dismiss_holders(cx, &mut series);
 
         let is_renewed = set.copies.former.is_some() && problem.is_none();
         if let Some(former) = set.copies.former.clone() {
             let dropped = if is_renewed { former } else { std::mem::replace(&mut series, former) };
-            dropped.holders.iter().for_each(|it| self.discard(&it.agent, &dropped.id, None));
+            dropped.holders.iter().for_each(|it| self.discard(cx, &it.agent, &dropped.id, None));
         }
-        self.conclude(set, Activity::Snapshot, problem, |it| {
+        self.conclude(cx, set, Activity::Snapshot, problem, |it| {
             (it.series, it.former) = (Some(series), None);
             it.problems.retain(|of, _| !is_renewed || *of == Activity::Lease);
         });
@@ -316,6 +333,7 @@ impl Volumes {
     /// Adds a snapshot if it has arrived anywhere, and returns what is wrong with its copies.
     fn record(
         &self,
+        cx: &Context,
         set: &VolumeSet,
         series: &mut Series,
         mut taken: Taken,
@@ -329,8 +347,7 @@ impl Volumes {
         for (place, stored) in copies {
             for holder in series.holders.iter_mut().filter(|it| it.place.as_ref() == Some(&place)) {
                 if let Duty::Active { failing_since } = &mut holder.duty {
-                    *failing_since =
-                        stored.is_err().then(|| failing_since.unwrap_or(self.env.wall));
+                    *failing_since = stored.is_err().then(|| failing_since.unwrap_or(cx.wall));
                 }
             }
             match stored {
@@ -376,7 +393,7 @@ impl Volumes {
         (!problems.is_empty()).then(|| problems.join("; "))
     }
 
-    fn prune(&mut self, set: &VolumeSet, series: &Series) {
+    fn prune(&mut self, cx: &mut Context, set: &VolumeSet, series: &Series) {
         let newest = series.taken.last();
         let crowded = series.holders.iter().filter(|it| self.room_of(&it.agent) != Room::Ample);
         let automatic_bytes = crowded.clone().next().map(|_| 0);
@@ -391,12 +408,12 @@ impl Volumes {
             Order::Thin { forget: elsewhere.take(&at), at, up_to: 0, keep: Vec::new() },
         );
         if let Some(result) =
-            self.pursue(&set.label, (&set.agent, &set.host), Job { automatic_bytes, ..job })
+            self.pursue(cx, &set.label, (&set.agent, &set.host), Job { automatic_bytes, ..job })
         {
             // What a failure leaves goes with the next pruning.
             let unwanted = if result.is_ok() { elsewhere } else { series.unwanted.clone() };
             let series = Series { is_pruning: false, unpruned: 0, unwanted, ..series.clone() };
-            self.conclude(set, Activity::Thinning, result.err(), |it| it.series = Some(series));
+            self.conclude(cx, set, Activity::Thinning, result.err(), |it| it.series = Some(series));
         }
     }
 }

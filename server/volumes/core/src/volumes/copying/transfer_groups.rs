@@ -15,7 +15,7 @@ use super::placing::Reserved;
 use crate::copies::{Phase, Purpose, Transfer};
 use crate::volumes::creation::without_disks;
 use crate::volumes::room::Need;
-use crate::{HostFolder, VolumeSet, Volumes};
+use crate::{Context, HostFolder, VolumeSet, Volumes};
 
 /// A set, and why it is transferred.
 pub(super) type Member = (Arc<VolumeSet>, Purpose);
@@ -24,6 +24,7 @@ impl Volumes {
     /// Begins the transfer of `set` for its own owner, and those of `others` with it.
     pub(super) fn begin_group(
         &mut self,
+        cx: &mut Context,
         set: &VolumeSet,
         purpose: Purpose,
         others: &[Member],
@@ -38,9 +39,11 @@ impl Volumes {
         for (set, purpose) in
             others.iter().map(|(it, purpose)| (&**it, *purpose)).chain([(set, purpose)])
         {
-            let transfer =
-                Transfer { group: group.clone(), ..self.new_transfer(set, purpose, host.clone()) };
-            self.begin_transfer(set, transfer);
+            let transfer = Transfer {
+                group: group.clone(),
+                ..self.new_transfer(cx, set, purpose, host.clone())
+            };
+            self.begin_transfer(cx, set, transfer);
         }
     }
 
@@ -80,6 +83,7 @@ impl Volumes {
     /// Reserves the new set of a transfer to a name, if `offer` will do.
     pub(super) fn reserve_for_name(
         &mut self,
+        cx: &Context,
         set: &VolumeSet,
         transfer: &Transfer,
         path: &VolumePath,
@@ -105,7 +109,7 @@ impl Volumes {
                     && set.copies.problems.contains_key(&transfer.purpose.activity());
                 match without_disks(offer, &demands) {
                     Ok(_) if offer.agent == set.agent => Ok(()),
-                    _ if self.avoids(offer) => Err(vec![RejectReason::AgentMaintenance]),
+                    _ if self.avoids(cx, offer) => Err(vec![RejectReason::AgentMaintenance]),
                     left => left.and_then(|it| {
                         self.fit_users(
                             &owners,
@@ -123,7 +127,8 @@ impl Volumes {
         let folder =
             set.folder.clone().filter(|_| !matches!(transfer.purpose, Purpose::Copy { .. }));
         let folder = folder.map(|it| HostFolder { attributes, ..it });
-        let reserved = fit.map(|()| self.reserve_name(path, &demand, None, offer)).transpose()?;
+        let reserved =
+            fit.map(|()| self.reserve_name(cx, path, &demand, None, offer)).transpose()?;
         Some(reserved.map(|(new, operations)| (VolumeSet { folder, ..new }, operations)))
     }
 

@@ -13,15 +13,15 @@ use wire::volumes::{Activity, Reason};
 
 use crate::copies::SnapshotRequest;
 use crate::copies::{Copies, Lease, Phase, Purpose, Series, Transfer};
-use crate::{Effect, Lifecycle, VolumeSet, Volumes};
+use crate::{Context, Event, Lifecycle, VolumeSet, Volumes};
 
 /// The wait before a transfer that nobody has asked for is tried again.
 pub(super) const RETRY: Duration = Duration::from_secs(10);
 
 impl Volumes {
     /// Begins the move or the restore that the app's protection calls for. Returns whether it has.
-    pub(super) fn begin_due_transfer(&mut self, set: &VolumeSet) -> bool {
-        let purpose = match self.due_rescue(set) {
+    pub(super) fn begin_due_transfer(&mut self, cx: &mut Context, set: &VolumeSet) -> bool {
+        let purpose = match self.due_rescue(cx, set) {
             Some(rescue) => rescue,
             // One at a time, so that a replicated database keeps its quorum.
             None if self.needs_move(set) && !self.copying.is_awaited_by(&set.owner) => {
@@ -30,7 +30,7 @@ impl Volumes {
             None => return false,
         };
         let failed_at = set.copies.problems.get(&purpose.activity()).map(|(at, _)| at.as_millis());
-        let is_due = failed_at.is_none_or(|at| self.has_waited(&set.label, at, RETRY));
+        let is_due = failed_at.is_none_or(|at| self.has_waited(cx, &set.label, at, RETRY));
         let others = if purpose == Purpose::Move {
             self.inventory.moving_with(set).ok()
         } else {
@@ -40,15 +40,19 @@ impl Volumes {
             let idle =
                 all.into_iter().filter(|it| it.copies.transfer.is_none() && it.doubt().is_none());
             is_known.then(|| {
-                idle.filter_map(|it| self.due_rescue(&it).map(|purpose| (it, purpose))).collect()
+                idle.filter_map(|it| self.due_rescue(cx, &it).map(|purpose| (it, purpose)))
+                    .collect()
             })
         };
-        others.filter(|_| is_due).inspect(|it| self.begin_group(set, purpose, it, None)).is_some()
+        others
+            .filter(|_| is_due)
+            .inspect(|it| self.begin_group(cx, set, purpose, it, None))
+            .is_some()
     }
 
-    fn due_rescue(&self, set: &VolumeSet) -> Option<Purpose> {
+    fn due_rescue(&self, cx: &Context, set: &VolumeSet) -> Option<Purpose> {
         let snapshot = self.inventory.restorable(set, None)?.request.id;
-        (self.needs_rescue(set) && self.may_rescue(set, snapshot))
+        (self.needs_rescue(cx, set) && self.may_rescue(cx, set, snapshot))
             .then_some(Purpose::Rescue { snapshot })
     }
 
@@ -67,19 +71,20 @@ impl Volumes {
             && self.is_in_the_way(set)
     }
 
-    fn needs_rescue(&self, set: &VolumeSet) -> bool {
+    fn needs_rescue(&self, cx: &Context, set: &VolumeSet) -> bool {
         let is_down = self.inventory.attachment(set).is_some_and(|it| {
             it.is_wanted
-                && (it.is_unreachable() || (it.waits_for_launch() && self.is_fenced(&set.agent)))
+                && (it.is_unreachable()
+                    || (it.waits_for_launch() && self.is_fenced(cx, &set.agent)))
         });
         is_down && set.copies.lease == Lease::On
     }
 
     /// Whether the machine has been waited for long enough, and `snapshot` lacks few enough writes.
-    fn may_rescue(&self, set: &VolumeSet, snapshot: i64) -> bool {
+    fn may_rescue(&self, cx: &Context, set: &VolumeSet, snapshot: i64) -> bool {
         let (protection, silence) =
-            (self.inventory.protection_of(&set.owner), self.silence_of(&set.agent));
-        let age = Duration::from_millis(self.env.wall.as_millis().abs_diff(snapshot));
+            (self.inventory.protection_of(&set.owner), self.silence_of(cx, &set.agent));
+        let age = Duration::from_millis(cx.wall.as_millis().abs_diff(snapshot));
         let seconds = |it: u32| Duration::from_secs(it.into());
         protection.restore_after_seconds.is_none_or(|it| silence >= seconds(it))
             && protection
@@ -90,14 +95,14 @@ impl Volumes {
     /// A transfer for the set's own owner.
     pub(super) fn new_transfer(
         &mut self,
+        cx: &Context,
         set: &VolumeSet,
         purpose: Purpose,
         host: Option<String>,
     ) -> Transfer {
         let taken = purpose.snapshot().and_then(|id| set.copies.snapshot(Some(id)));
         let from = taken.map(|it| it.copies.clone()).unwrap_or_default();
-        let (id, since, phase) =
-            (self.env.entropy.random_uuid(), self.env.wall, purpose.first_phase());
+        let (id, since, phase) = (self.env.entropy.random_uuid(), cx.wall, purpose.first_phase());
         Transfer {
             id,
             since,
@@ -111,7 +116,7 @@ impl Volumes {
         }
     }
 
-    pub(super) fn begin_transfer(&mut self, set: &VolumeSet, transfer: Transfer) {
+    pub(super) fn begin_transfer(&mut self, cx: &mut Context, set: &VolumeSet, transfer: Transfer) {
         tracing::info!(
             "transferring the volumes of {} on {} to {}: {:?}",
             set.instance,
@@ -119,37 +124,47 @@ impl Volumes {
             transfer.owner,
             transfer.purpose
         );
-        self.change_copies(set, |it| it.transfer = Some(transfer));
+        self.change_copies(cx, set, |it| it.transfer = Some(transfer));
     }
 
-    pub(super) fn advance_transfer(&mut self, set: &VolumeSet, transfer: &Transfer) {
+    pub(super) fn advance_transfer(
+        &mut self,
+        cx: &mut Context,
+        set: &VolumeSet,
+        transfer: &Transfer,
+    ) {
         let target = transfer.target.as_ref().map(|(label, _)| self.set(label));
         match target {
-            Some(Some(target)) if target.label == set.label => self.fill_unused(set, transfer),
+            Some(Some(target)) if target.label == set.label => self.fill_unused(cx, set, transfer),
             Some(Some(target))
                 if matches!(target.lifecycle, Lifecycle::Held | Lifecycle::Kept { .. }) =>
             {
-                self.retire(set, transfer)
+                self.retire(cx, set, transfer)
             }
-            _ if self.is_pointless(set, transfer) => self.abandon(set, None),
-            None => self.await_place(set, transfer),
+            _ if self.is_pointless(cx, set, transfer) => self.abandon(cx, set, None),
+            None => self.await_place(cx, set, transfer),
             Some(Some(_)) if self.is_ahead(transfer) => {}
             Some(Some(target)) if target.lifecycle == Lifecycle::Incoming => {
-                match self.work(set, transfer, &target) {
+                match self.work(cx, set, transfer, &target) {
                     None => {}
-                    Some(Ok(outcome)) => self.end_phase(set, transfer.clone(), &target, outcome),
+                    Some(Ok(outcome)) => {
+                        self.end_phase(cx, set, transfer.clone(), &target, outcome)
+                    }
                     Some(Err(problem)) => {
-                        self.abandon(set, Some(problem));
-                        self.verify_after(&set.label, transfer);
+                        self.abandon(cx, set, Some(problem));
+                        self.verify_after(cx, &set.label, transfer);
                     }
                 }
             }
-            Some(_) => self
-                .abandon(set, Some("the new agent has not made the volumes; try again".to_owned())),
+            Some(_) => self.abandon(
+                cx,
+                set,
+                Some("the new agent has not made the volumes; try again".to_owned()),
+            ),
         }
     }
 
-    fn is_pointless(&self, set: &VolumeSet, transfer: &Transfer) -> bool {
+    fn is_pointless(&self, cx: &Context, set: &VolumeSet, transfer: &Transfer) -> bool {
         !self.can_take(&transfer.owner, set)
             || self.leaves_any_behind(transfer)
             || match transfer.purpose {
@@ -157,7 +172,7 @@ impl Volumes {
                 Purpose::Rescue { .. }
                     if transfer.phase != Phase::Ready || self.is_ahead(transfer) =>
                 {
-                    !self.needs_rescue(set)
+                    !self.needs_rescue(cx, set)
                 }
                 Purpose::Move
                 | Purpose::Restore { .. }
@@ -170,6 +185,7 @@ impl Volumes {
     /// Does the work of the present phase, and returns its result once there is one.
     fn work(
         &mut self,
+        cx: &mut Context,
         set: &VolumeSet,
         transfer: &Transfer,
         target: &VolumeSet,
@@ -188,11 +204,12 @@ impl Volumes {
             Phase::Ready => return Some(Ok(Outcome::Done)),
             Phase::Fill if transfer.purpose == Purpose::Import => (target, Order::Import),
             Phase::Fill => (target, Order::Fill { from, is_final: true }),
-            Phase::Stop if self.has_surely_ended(set, transfer.purpose) => {
+            Phase::Stop if self.has_surely_ended(cx, set, transfer.purpose) => {
                 return Some(Ok(Outcome::Done));
             }
             Phase::Stop
-                if matches!(transfer.purpose, Purpose::Rescue { .. }) || self.stop_users(set) =>
+                if matches!(transfer.purpose, Purpose::Rescue { .. })
+                    || self.stop_users(cx, set) =>
             {
                 return None;
             }
@@ -202,22 +219,22 @@ impl Volumes {
             transfer.purpose.snapshot().and_then(|id| set.copies.find(Some(id))).map(|(it, _)| it);
         let id = format!("{}/{:?}", transfer.id, transfer.phase);
         let job = super::job(id.clone(), series.map_or(&transfer.id, |it| &it.id), Some(of), order);
-        let result = self.pursue(&set.label, (&of.agent, &of.host), job);
+        let result = self.pursue(cx, &set.label, (&of.agent, &of.host), job);
         let is_at_target = of.label == target.label;
         if is_at_target && matches!(result, Some(Err(_))) {
-            self.copying.peers.blame(&target.agent, self.env.now);
+            self.copying.peers.blame(&target.agent, cx.now);
         } else if is_at_target
             && !target.is_confirmed
             && self.copying.channels.status(&of.agent, &id).is_some()
         {
-            self.store(VolumeSet { is_confirmed: true, ..target.clone() });
+            self.store(cx, VolumeSet { is_confirmed: true, ..target.clone() });
         }
         result
     }
 
     /// Whether an instance whose agent cannot say so is known to run no longer.
-    fn has_surely_ended(&self, set: &VolumeSet, purpose: Purpose) -> bool {
-        let has_expired = set.copies.lease == Lease::On && self.is_fenced(&set.agent);
+    fn has_surely_ended(&self, cx: &Context, set: &VolumeSet, purpose: Purpose) -> bool {
+        let has_expired = set.copies.lease == Lease::On && self.is_fenced(cx, &set.agent);
         match purpose {
             Purpose::Restore { machine_is_off: true, .. } if self.inventory.is_lost(set) => true,
             // The agent may not even know the volumes any more.
@@ -228,17 +245,18 @@ impl Volumes {
     }
 
     /// Kills the task of a set, and returns whether its end has to be awaited.
-    fn stop_users(&mut self, set: &VolumeSet) -> bool {
+    fn stop_users(&mut self, cx: &mut Context, set: &VolumeSet) -> bool {
         // The agent says when these have ended.
-        self.evict_users(set);
+        self.evict_users(cx, set);
         let is_live =
             self.inventory.attachment(set).is_some_and(|it| it.has_task() && !it.is_unreachable());
-        self.env.effects.extend(is_live.then(|| Effect::Stop(set.instance.clone())));
+        cx.emit_all(is_live.then(|| Event::Stop(set.instance.clone())));
         is_live
     }
 
     fn end_phase(
         &mut self,
+        cx: &mut Context,
         set: &VolumeSet,
         mut transfer: Transfer,
         target: &VolumeSet,
@@ -258,23 +276,29 @@ impl Volumes {
         let last =
             (!transfer.group.is_empty() && transfer.phase != Phase::Ready).then_some(Phase::Ready);
         let Some(phase) = transfer.purpose.phase_after(transfer.phase).or(last) else {
-            self.hand_over(set, &transfer, target);
-            return self.retire(set, &transfer);
+            self.hand_over(cx, set, &transfer, target);
+            return self.retire(cx, set, &transfer);
         };
-        self.change_copies(set, |it| it.transfer = Some(Transfer { phase, ..transfer }));
+        self.change_copies(cx, set, |it| it.transfer = Some(Transfer { phase, ..transfer }));
     }
 
     /// Commits a transfer.
-    fn hand_over(&mut self, set: &VolumeSet, transfer: &Transfer, target: &VolumeSet) {
+    fn hand_over(
+        &mut self,
+        cx: &mut Context,
+        set: &VolumeSet,
+        transfer: &Transfer,
+        target: &VolumeSet,
+    ) {
         tracing::info!(
             "{} on {} has the data of {} now",
             target.instance,
             target.host,
             set.instance
         );
-        self.env.effects.push(Effect::Filled(target.agent.clone()));
+        cx.emit(Event::Filled(target.agent.clone()));
         if !matches!(transfer.purpose, Purpose::Copy { .. }) {
-            self.evict_users(set);
+            self.evict_users(cx, set);
         }
         let held = VolumeSet {
             lifecycle: Lifecycle::Held,
@@ -284,7 +308,11 @@ impl Volumes {
         };
         if matches!(transfer.purpose, Purpose::Copy { .. }) {
             let has_vacancy = self.has_vacancy(&transfer.owner);
-            return if has_vacancy { self.store(held) } else { self.keep(&held, Reason::Restored) };
+            return if has_vacancy {
+                self.store(cx, held)
+            } else {
+                self.keep(cx, &held, Reason::Restored)
+            };
         }
         let series = set.copies.series.clone().map(|it| Series {
             base: transfer.purpose.snapshot().or(it.base),
@@ -299,21 +327,21 @@ impl Volumes {
         let suspended = self.inventory.attachment(set).is_none().then_some(set);
         let VolumeSet { turn, was_running, .. } = *suspended.unwrap_or(&held);
         let (lineage, created_at) = (self.successor_of(set), set.created_at);
-        self.store(VolumeSet { copies, lineage, turn, was_running, created_at, ..held });
+        self.store(cx, VolumeSet { copies, lineage, turn, was_running, created_at, ..held });
     }
 
     /// Completes a transfer that has been committed.
-    fn retire(&mut self, set: &VolumeSet, transfer: &Transfer) {
+    fn retire(&mut self, cx: &mut Context, set: &VolumeSet, transfer: &Transfer) {
         let reason = match transfer.purpose {
             Purpose::Copy { .. } => {
-                return self.conclude(set, Activity::Restore, None, |it| it.transfer = None);
+                return self.conclude(cx, set, Activity::Restore, None, |it| it.transfer = None);
             }
             // Its machine belongs to the cluster from which this one was restored. If the disk turns up, it describes itself.
-            Purpose::Restore { .. } if set.copies.is_away => return self.forget(&set.label),
+            Purpose::Restore { .. } if set.copies.is_away => return self.forget(cx, &set.label),
             Purpose::Move => Reason::Moved,
             Purpose::Import => Reason::Replaced,
             Purpose::Restore { .. }
-                if !self.inventory.is_lost(set) && !self.is_fenced(&set.agent) =>
+                if !self.inventory.is_lost(set) && !self.is_fenced(cx, &set.agent) =>
             {
                 Reason::Replaced
             }
@@ -325,41 +353,53 @@ impl Volumes {
             forked_at: transfer.purpose.snapshot(),
             ..Copies::default()
         };
-        self.keep(&VolumeSet { copies: Arc::new(copies), ..set.clone() }, reason);
+        self.keep(cx, &VolumeSet { copies: Arc::new(copies), ..set.clone() }, reason);
         // All snapshots so far show the data that has been replaced, and a rescue would bring that back.
         if transfer.purpose == Purpose::Import
             && let Some(new) = transfer.target.as_ref().and_then(|(label, _)| self.set(label))
             && new.copies.series.is_some()
         {
-            self.request_snapshots(&new, |_| SnapshotRequest::default());
+            self.request_snapshots(cx, &new, |_| SnapshotRequest::default());
         }
     }
 
     /// Ends a transfer that has not been committed. Its volumes have never been used, so they go at once.
-    pub(in crate::volumes) fn abandon(&mut self, set: &VolumeSet, problem: Option<String>) {
+    pub(in crate::volumes) fn abandon(
+        &mut self,
+        cx: &mut Context,
+        set: &VolumeSet,
+        problem: Option<String>,
+    ) {
         let Some(transfer) = &set.copies.transfer else { return };
         for (other, its) in self.companions(transfer) {
             self.abandon_one(
+                cx,
                 &other,
                 &its,
                 problem.as_ref().map(|it| format!("{}: {it}", set.owner)),
             );
         }
-        self.abandon_one(set, transfer, problem);
+        self.abandon_one(cx, set, transfer, problem);
     }
 
-    fn abandon_one(&mut self, set: &VolumeSet, transfer: &Transfer, problem: Option<String>) {
+    fn abandon_one(
+        &mut self,
+        cx: &mut Context,
+        set: &VolumeSet,
+        transfer: &Transfer,
+        problem: Option<String>,
+    ) {
         let mut set = set.clone();
         match transfer.target.as_ref().and_then(|(label, _)| self.set(label)) {
             // The agent may have filled it in this moment.
             Some(target) if target.label == set.label => set.incarnation += 1,
             Some(target) if target.is_described() => return,
-            Some(target) => self.delete(&target),
+            Some(target) => self.delete(cx, &target),
             None => {}
         }
-        self.conclude(&set, transfer.purpose.activity(), problem, |it| it.transfer = None);
+        self.conclude(cx, &set, transfer.purpose.activity(), problem, |it| it.transfer = None);
         // Offers have been declined while the instance was halted, or while its app awaited the data.
-        self.scan_offers();
-        self.announce(&set.owner);
+        self.scan_offers(cx);
+        self.announce(cx, &set.owner);
     }
 }
