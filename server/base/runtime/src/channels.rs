@@ -102,6 +102,11 @@ impl<S> Channels<S> {
         self.due.extend(self.open.keys().cloned());
     }
 
+    /// Whether `agent` is owed a message.
+    pub fn is_due(&self, agent: &AgentId) -> bool {
+        self.due.contains(agent)
+    }
+
     /// Notes that `agent` is no longer owed a message, and returns whether it was.
     pub fn clear_due(&mut self, agent: &AgentId) -> bool {
         self.due.remove(agent)
@@ -158,6 +163,7 @@ mod tests {
         channels.open(&first, Instant::from_secs(2));
         channels.mark_all_due();
         channels.mark_due(&third);
+        assert!(channels.is_due(&first) && !channels.is_due(&third));
         assert_eq!(channels.due_by_age(), [second.clone(), first.clone()]);
         assert!(channels.take_due(&at(3, false)).is_empty());
         channels.close(&second);

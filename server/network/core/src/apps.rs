@@ -26,6 +26,6 @@ pub trait Apps {
     /// The zones of `app`, if it has any.
     fn member_of(&self, app: &AppId) -> Option<Member>;
 
-    /// The lasting names of those of its instances that have any.
+    /// The stable DNS names of those of its instances that have any.
     fn names_of(&self, app: &AppId) -> BTreeMap<InstanceId, Vec<String>>;
 }

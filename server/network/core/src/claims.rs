@@ -64,7 +64,8 @@ impl Claims {
     ) -> BTreeMap<AppId, RunSpec> {
         let users = service_ports(posted, &circumstances.range);
         let is_used = |app: &AppId, socket: Socket| {
-            let others = users.get(&socket.port).is_some_and(|all| all.iter().any(|it| *it != app));
+            let others =
+                users.get(&socket.port).is_some_and(|apps| apps.iter().any(|user| *user != app));
             !socket.is_udp
                 && !NEVER_SERVED.contains(&socket.port)
                 && (others || (circumstances.is_service_port)(socket.port))
@@ -154,7 +155,7 @@ fn has_had(old: &RunSpec, socket: Socket) -> bool {
         || (!socket.is_udp && old.service().is_none() && old.service_ports().contains(&socket.port))
 }
 
-/// Says where the port is opened, unless the definition does. It keeps its spare even if its mapping moves in the list.
+/// Decides where the port is opened, unless the definition says so. It keeps its spare even if its mapping moves in the list.
 fn placed<F>(mut new: Claimed, (spec, old): Posted<'_>, facts: &Circumstances<F>) -> Claimed {
     // UDP and IPv6 are opened on the machine, and clients expect all of a number at one place. But 80 and 443 are shared with
     // the domains, and a browser that finds no HTTP/3 goes on by TCP.

@@ -7,6 +7,6 @@ use model::TaskId;
 pub enum Event {
     /// The balancers may have to reach the apps in another way.
     Reroute,
-    /// No agent leads new connections to this task any more.
+    /// No agent routes new connections to this task any more.
     Withdrawn(TaskId),
 }

@@ -1,7 +1,7 @@
 //! The pure core of the cluster's network: who has which subnet and address, and what each agent is told.
 //!
-//! The core runs inside Marathon's and writes into the same log entries. It knows nothing of Marathon, and reads what
-//! belongs in the map through [`Apps`].
+//! [`Network`] is a [`runtime::Part`] of the scheduler: each command leaves its writes, messages and events in a
+//! [`Context`]. It knows no other part, and reads what belongs in the map through [`Apps`].
 
 #![forbid(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]

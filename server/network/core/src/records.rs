@@ -26,7 +26,7 @@ pub(crate) struct Socket {
     pub(crate) socket: SocketAddr,
 }
 
-/// The path of a record. Claims are stored by their slots, so no crash can leave an address with two holders.
+/// The path of a record. Allocations are stored by their slots, so no crash can leave an address with two holders.
 #[derive(Debug)]
 pub(crate) enum Path {
     Ranges,
@@ -68,7 +68,7 @@ impl Path {
             Self::Subnet(slot) => format!("{PREFIX}/subnets/{slot}"),
             Self::Address(slot) => format!("{PREFIX}/addresses/{slot}"),
         };
-        RecordWrite { path, value: value.map(|it| stored::to_record(&it).into()) }
+        RecordWrite { path, value: value.map(|value| stored::to_record(&value).into()) }
     }
 }
 
@@ -92,7 +92,7 @@ pub fn is_encrypted(value: &[u8]) -> bool {
     from_record::<Encryption>(value).is_ok_and(|it| it.is_wanted)
 }
 
-/// What becomes of a record when all machines are lost, if it is one of the network and has to change.
+/// The write that deletes a record of an agent, for a restore after all machines were lost. `None` for any other record.
 pub fn without_machines(path: &str) -> Option<RecordWrite> {
     matches!(Path::parse(path)?, Path::Socket(_) | Path::Key(_) | Path::Subnet(_))
         .then(|| RecordWrite::delete(path))

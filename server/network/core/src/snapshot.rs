@@ -19,17 +19,17 @@ use wire::routes::Alias;
 pub struct Snapshot {
     /// What the agents are told. It is empty while no app is on the network.
     pub map: Map,
-    /// How it is on the agents that follow the map. Kept in memory only.
+    /// Whether the network works on each agent that follows the map. Kept in memory only.
     pub conditions: OrdMap<AgentId, Condition>,
     /// Whether projects and top-level groups are closed to each other.
     pub isolation: Isolation,
-    /// Whether the network is encrypted, or on its way.
+    /// Whether the network is to be encrypted, and how far the switch has got.
     pub encryption: Encryption,
-    /// The agents for which the next step of that waits, each with the reason. Kept in memory only.
+    /// The agents that block the next stage of encryption, each with the reason. Kept in memory only.
     pub awaited: OrdMap<AgentId, &'static str>,
     /// Where the balancers are, by name. Kept in memory only.
     pub balancers: OrdMap<String, IpAddr>,
-    /// All agents, while there is a balancer and the network is to be encrypted. Kept in memory only.
+    /// The agents that the balancers need on the network, even without containers. Kept in memory only.
     pub invited: OrdMap<AgentId, IpAddr>,
     /// The agents that are too old to have an alias. Kept in memory only.
     pub unaliased: OrdSet<AgentId>,
@@ -144,14 +144,15 @@ impl Snapshot {
         }
     }
 
-    /// Whether `agent` would only fail the apps on the network.
+    /// Whether the network is broken on `agent`, so that attached apps would fail there.
     pub fn is_broken_on(&self, agent: &AgentId) -> bool {
         self.conditions.get(agent).is_some_and(|it| it.failure().is_some())
     }
 
     /// Whether `host` is the address of a container that only machines on the network can reach.
     pub fn hides(&self, agent: &AgentId, host: &str) -> bool {
-        self.map.subnet_of(agent).is_some_and(|it| host.parse().is_ok_and(|host| it.contains(host)))
+        let Some(subnet) = self.map.subnet_of(agent) else { return false };
+        host.parse().is_ok_and(|address| subnet.contains(address))
     }
 
     /// What clients can connect to for the VIPs of `spec`.

@@ -13,11 +13,11 @@ use overlay::ports::{Answer, Question, Socket};
 use run_spec::RunSpec;
 
 /// How long an answer or a better agent is awaited.
-const PATIENCE: Duration = Duration::from_secs(3);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long further offers are awaited if all agents so far have a port taken.
-const STRAGGLERS: Duration = Duration::from_secs(1);
-/// How long answers count. It exceeds the longest wait, so that an app which fits nowhere comes to rest.
-const ROUND: Duration = Duration::from_secs(15);
+const CONFLICT_DELAY: Duration = Duration::from_secs(1);
+/// How long answers count. It exceeds the longest wait, so that an app which fits nowhere stops asking.
+const ROUND_DURATION: Duration = Duration::from_secs(15);
 
 /// What is known for the apps that wait.
 #[derive(Debug, Default)]
@@ -35,13 +35,13 @@ struct Round {
     sockets: Vec<Socket>,
     /// The first choice of each.
     wanted: Vec<Socket>,
-    sites: BTreeMap<AgentId, Site>,
+    asked_agents: BTreeMap<AgentId, AskedAgent>,
     /// The ports of the app's own instances, which may not have opened them yet.
     held: BTreeMap<AgentId, BTreeSet<Socket>>,
 }
 
 #[derive(Debug)]
-struct Site {
+struct AskedAgent {
     asked_at: Instant,
     /// Whether the instance could run nowhere else.
     is_bound: bool,
@@ -75,33 +75,35 @@ impl Survey {
         let sockets = Vec::from_iter(spec.machine_ports().flat_map(|it| it.choices()));
         let wanted = spec.machine_ports().filter_map(|it| it.choices().next()).collect();
         let round = match self.rounds.remove(spec.id()) {
-            Some(it) if it.sockets == sockets && now < it.since + ROUND => Round { held, ..it },
+            Some(it) if it.sockets == sockets && now < it.since + ROUND_DURATION => {
+                Round { held, ..it }
+            }
             Some(_) | None => {
-                Round { id, since: now, sockets, wanted, sites: BTreeMap::new(), held }
+                Round { id, since: now, sockets, wanted, asked_agents: BTreeMap::new(), held }
             }
         };
         self.rounds.insert(spec.id().clone(), round);
     }
 
     /// What to ask an agent, unless it has been asked.
-    pub fn ask(&mut self, app: &AppId, it: Candidate<'_>, now: Instant) -> Option<Question> {
+    pub fn ask(&mut self, app: &AppId, candidate: Candidate<'_>, now: Instant) -> Option<Question> {
         let round = self.rounds.get_mut(app)?;
-        if let Some(site) = round.sites.get_mut(it.agent) {
-            site.is_bound = it.is_bound;
+        if let Some(asked) = round.asked_agents.get_mut(candidate.agent) {
+            asked.is_bound = candidate.is_bound;
             return None;
         }
-        let site = Site { asked_at: now, is_bound: it.is_bound, taken: None };
-        round.sites.insert(it.agent.clone(), site);
+        let asked = AskedAgent { asked_at: now, is_bound: candidate.is_bound, taken: None };
+        round.asked_agents.insert(candidate.agent.clone(), asked);
         Some(Question { id: round.id, sockets: round.sockets.clone() })
     }
 
     /// Returns whether the answer was awaited.
     pub fn answered(&mut self, agent: &AgentId, answer: &Answer) -> bool {
         let round = self.rounds.values_mut().find(|it| it.id == answer.id);
-        let Some(Round { sockets, sites, .. }) = round else { return false };
-        let Some(site) = sites.get_mut(agent) else { return false };
+        let Some(Round { sockets, asked_agents, .. }) = round else { return false };
+        let Some(asked) = asked_agents.get_mut(agent) else { return false };
         let taken = sockets.iter().zip(&answer.are_taken).filter(|(_, is_taken)| **is_taken);
-        site.taken = Some(taken.map(|(it, _)| *it).collect());
+        asked.taken = Some(taken.map(|(it, _)| *it).collect());
         true
     }
 
@@ -111,22 +113,25 @@ impl Survey {
         let nowhere = BTreeSet::new();
         let vacated = self.vacated.get(app).unwrap_or(&nowhere);
         // An agent that has not answered may have all ports free.
-        let lacks = |agent: &AgentId| round.wanted.iter().filter(|it| round.has(agent, it)).count();
-        let fewest = round.sites.keys().map(lacks).min().unwrap_or_default();
-        let may_return = vacated.iter().any(|it| lacks(it) <= fewest);
-        let from = |agent: &AgentId, site: &Site| {
-            let for_ports = match lacks(agent) {
-                _ if site.is_bound => return round.since,
+        let conflicts = |agent: &AgentId| {
+            round.wanted.iter().filter(|socket| round.is_taken(agent, socket)).count()
+        };
+        let fewest = round.asked_agents.keys().map(conflicts).min().unwrap_or_default();
+        let may_return = vacated.iter().any(|agent| conflicts(agent) <= fewest);
+        let usable_from = |agent: &AgentId, asked: &AskedAgent| {
+            let for_ports = match conflicts(agent) {
+                _ if asked.is_bound => return round.since,
                 0 => Duration::ZERO,
-                count if count == fewest => STRAGGLERS,
-                _ => 2 * PATIENCE,
+                count if count == fewest => CONFLICT_DELAY,
+                _ => 2 * ANSWER_TIMEOUT,
             };
             let is_moving = may_return && !vacated.contains(agent);
-            round.since + for_ports + if is_moving { PATIENCE } else { Duration::ZERO }
+            round.since + for_ports + if is_moving { ANSWER_TIMEOUT } else { Duration::ZERO }
         };
-        let all = round.sites.iter().map(|(agent, site)| {
-            let answered = site.taken.as_ref().map_or(site.asked_at + PATIENCE, |_| round.since);
-            (agent.clone(), from(agent, site).max(answered))
+        let all = round.asked_agents.iter().map(|(agent, asked)| {
+            let answered =
+                asked.taken.as_ref().map_or(asked.asked_at + ANSWER_TIMEOUT, |_| round.since);
+            (agent.clone(), usable_from(agent, asked).max(answered))
         });
         all.filter(|(_, from)| *from > now).collect()
     }
@@ -136,9 +141,9 @@ impl Survey {
     pub fn launch(&mut self, spec: &RunSpec, agent: &AgentId, ports: &mut [u16]) {
         let (mut round, mut chosen) = (self.rounds.get_mut(spec.id()), BTreeSet::<Socket>::new());
         for claimed in spec.machine_ports() {
-            let is_free = |it: &Socket| {
-                round.as_ref().is_none_or(|round| !round.has(agent, it))
-                    && chosen.iter().all(|other| !other.overlaps(*it))
+            let is_free = |socket: &Socket| {
+                round.as_ref().is_none_or(|round| !round.is_taken(agent, socket))
+                    && chosen.iter().all(|other| !other.overlaps(*socket))
             };
             let free = claimed.choices().find(is_free);
             if let Some((socket, port)) = free.zip(ports.get_mut(claimed.claim.mapping)) {
@@ -149,7 +154,9 @@ impl Survey {
         if let Some(round) = &mut round {
             round.held.entry(agent.clone()).or_default().extend(chosen);
         }
-        self.vacated.get_mut(spec.id()).into_iter().for_each(|it| drop(it.take(agent)));
+        if let Some(vacated) = self.vacated.get_mut(spec.id()) {
+            vacated.remove(agent);
+        }
     }
 
     /// An instance with ports of its machine has ended on `agent`, which outdates the answers.
@@ -167,8 +174,8 @@ impl Survey {
 
 impl Round {
     /// Whether the port is known to be taken.
-    fn has(&self, agent: &AgentId, socket: &Socket) -> bool {
-        let taken = self.sites.get(agent).and_then(|it| it.taken.as_ref());
+    fn is_taken(&self, agent: &AgentId, socket: &Socket) -> bool {
+        let taken = self.asked_agents.get(agent).and_then(|it| it.taken.as_ref());
         taken.into_iter().chain(self.held.get(agent)).any(|it| it.contains(socket))
     }
 }

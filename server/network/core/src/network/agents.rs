@@ -1,112 +1,146 @@
-//! The agents on the network: who gets a subnet, who is told what, and who is forgotten.
+//! The table of agents: their channels, subnets and keys, and the updates that they are sent.
+//!
+//! Updates work like a long poll. An agent reports its position in the feed, which makes its channel due. As soon as the
+//! map differs from that position, the agent gets one update, and then no other until it reports again.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use model::probe::ProbeRequest;
-use model::{AgentId, Instant};
+use model::{AgentId, Instant, Timestamp};
 use overlay::encryption::{PublicKey, Tunnel};
-use overlay::feed::Position;
-use overlay::messages::{Condition, Notice, Progress};
-use overlay::{Endpoint, Entry, Machine, Site};
+use overlay::feed::{Feed, Position};
+use overlay::messages::{Notice, Progress};
+use overlay::pool::Pool;
+use overlay::{Endpoint, Entry, Machine, Map, Range, Site};
+use runtime::Channels;
 
-use super::encryption::TOO_OLD;
-use super::{GATHERING, Network};
-use crate::records::{Path, Socket};
-use crate::{Apps, Context, Encryption, Event};
+use super::{BATCH_INTERVAL, publish_soon};
+use crate::Context;
+use crate::records::{Key, Path, Socket};
 
-/// An agent that follows the map reports every 10 s. After this long, what it has said no longer counts.
-const SILENCE: Duration = Duration::from_secs(25);
-/// After this long, one without endpoints is taken off the network.
-const LONG_SILENCE: Duration = Duration::from_secs(600);
-
+/// The agents that have reported, or have an endpoint.
 #[derive(Debug, Default)]
-pub(super) struct Peer {
+pub(super) struct Agents {
+    channels: Channels<AgentState>,
+    /// Allocated by socket, so that an agent which comes back with a new id keeps its subnet.
+    subnets: Pool<SocketAddr>,
+    rate_limit: RateLimit,
+}
+
+/// What the network knows of one agent.
+#[derive(Debug, Default)]
+pub(super) struct AgentState {
     /// Known, and stored, once the agent is in the map.
-    socket: Option<SocketAddr>,
-    /// How many of its endpoints are behind host ports, and how many are attached.
-    endpoints: [usize; 2],
-    heard_at: Instant,
-    pub(super) position: Option<Position>,
-    /// Whether its latest report has not been answered.
-    is_waiting: bool,
-    pub(super) is_mute: bool,
-    /// Stored, while the agent has a socket and the network is not plain.
-    pub(super) key: Option<PublicKey>,
+    pub(super) socket: Option<SocketAddr>,
+    pub(super) endpoints: EndpointCounts,
+    /// Whether it is silent, or has reported that the network is broken on its machine.
+    pub(super) is_down: bool,
     /// From its latest report.
     pub(super) tunnel: Option<Tunnel>,
+    /// From its latest report.
+    position: Option<Position>,
+    /// Stored, while the agent has a socket and the network is not plain.
+    key: Option<PublicKey>,
 }
 
-impl Peer {
-    pub(super) const fn has_containers(&self) -> bool {
-        self.endpoints[1] > 0
-    }
+/// How many endpoints of the map are on one agent.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct EndpointCounts {
+    /// Containers on the network.
+    pub(super) attached: usize,
+    /// Instances that a VIP reaches through a host port.
+    pub(super) on_host_ports: usize,
 }
 
-/// Keeps updates from crowding out launches and kills, which wait in the same queue for the master.
-#[derive(Debug, Default)]
-pub(super) struct Pace {
-    since: Instant,
-    /// In entries.
-    spent: usize,
-}
-
-impl Pace {
-    /// What may be sent in each [`GATHERING`]: two full updates, or fifty small ones.
-    const BUDGET: usize = 4_000;
-    const LEAST_COST: usize = 80;
-
-    fn allows(&mut self, now: Instant) -> bool {
-        if now >= self.since + GATHERING {
-            *self = Self { since: now, spent: 0 };
-        }
-        self.spent < Self::BUDGET
-    }
-}
-
-impl Network {
-    pub(super) fn peer(&mut self, cx: &Context, agent: &AgentId) -> &mut Peer {
-        let new = || Peer { heard_at: cx.now, ..Peer::default() };
-        self.agents.entry(agent.clone()).or_insert_with(new)
-    }
-
-    pub(super) fn restore_peer(
+impl Agents {
+    /// Takes over the stored subnets, sockets and keys.
+    pub(super) fn restore(
         &mut self,
-        cx: &Context,
-        agent: &AgentId,
-        socket: SocketAddr,
-        key: Option<PublicKey>,
+        now: Instant,
+        subnets: Pool<SocketAddr>,
+        sockets: BTreeMap<AgentId, SocketAddr>,
+        mut keys: BTreeMap<AgentId, PublicKey>,
     ) {
-        let peer = self.peer(cx, agent);
-        (peer.socket, peer.key) = (Some(socket), key);
-    }
-
-    /// Puts the agents into a new map, and frees the subnets that a crash has left without one.
-    pub(super) fn republish_peers(&mut self, cx: &Context) {
-        let sockets: BTreeSet<_> = self.agents.values().filter_map(|it| it.socket).collect();
-        let orphans = &self.subnets.holders().copied().collect() - &sockets;
-        orphans.iter().for_each(|it| self.subnets.release(it, cx.wall));
-        for agent in Vec::from_iter(self.agents.keys().cloned()) {
-            self.peer(cx, &agent).endpoints = [0; 2];
-            let key = self.peer(cx, &agent).key.clone();
-            self.feed.set(Entry::PublicKey(agent.clone(), key));
-            self.publish_peer(cx, &agent);
+        self.subnets = subnets;
+        for (agent, socket) in sockets {
+            let state = self.channels.open(&agent, now);
+            state.socket = Some(socket);
+            state.key = keys.remove(&agent);
         }
     }
 
-    fn publish_peer(&mut self, cx: &Context, agent: &AgentId) {
-        let Peer { socket, is_mute, .. } = *self.peer(cx, agent);
-        let subnet =
-            |it| self.subnets.slot_of(&it).map(|slot| self.feed.map().ranges().subnet(slot));
-        let machine = socket.map(|it| Machine {
-            address: it.ip(),
-            subnet: subnet(it),
-            is_mute: is_mute && subnet(it).is_some(),
-        });
-        self.feed.set(Entry::Machine(agent.clone(), machine));
+    pub(super) fn ids(&self) -> Vec<AgentId> {
+        self.channels.agents()
     }
 
+    pub(super) fn get(&self, agent: &AgentId) -> Option<&AgentState> {
+        self.channels.get(agent)
+    }
+
+    /// The agents that have a subnet in `map`.
+    pub(super) fn with_subnet(&self, map: &Map) -> impl Iterator<Item = (&AgentId, &AgentState)> {
+        self.channels.iter().filter(|(agent, _)| map.subnet_of(agent).is_some())
+    }
+
+    /// Another agent that is registered with the same socket.
+    pub(super) fn predecessor(&self, agent: &AgentId, socket: SocketAddr) -> Option<AgentId> {
+        let mut others = self.channels.iter().filter(|(other, _)| *other != agent);
+        let (predecessor, _) = others.find(|(_, state)| state.socket == Some(socket))?;
+        Some(predecessor.clone())
+    }
+
+    pub(super) fn is_key_taken(&self, key: &PublicKey) -> bool {
+        self.channels.iter().any(|(_, state)| state.key.as_ref() == Some(key))
+    }
+
+    pub(super) fn silence(&self, cx: &Context, agent: &AgentId) -> Duration {
+        self.channels.silence(cx, agent)
+    }
+
+    /// The revision of the working agent that is furthest behind, or `u64::MAX` if none works.
+    pub(super) fn oldest_revision(&self, feed: &Feed) -> u64 {
+        let working = self.with_subnet(feed.map()).filter(|(_, state)| !state.is_down);
+        working.map(|(_, state)| feed.progress(state.position)).min().unwrap_or(u64::MAX)
+    }
+
+    /// Forgets `agent`, which must have left the map.
+    pub(super) fn remove(&mut self, agent: &AgentId) {
+        self.channels.close(agent);
+    }
+
+    /// Enters all agents in an empty map, and frees the subnets that a crash has left without an agent.
+    pub(super) fn republish(&mut self, cx: &Context, feed: &mut Feed) {
+        self.subnets.resize(feed.map().ranges().subnet_count());
+        let sockets: BTreeSet<_> =
+            self.channels.iter().filter_map(|(_, state)| state.socket).collect();
+        let holders: BTreeSet<_> = self.subnets.holders().copied().collect();
+        for orphan in holders.difference(&sockets) {
+            self.subnets.release(orphan, cx.wall);
+        }
+        for agent in self.channels.agents() {
+            let state = self.channels.open(&agent, cx.now);
+            state.endpoints = EndpointCounts::default();
+            feed.set(Entry::PublicKey(agent.clone(), state.key.clone()));
+            self.publish_machine(feed, &agent);
+        }
+    }
+
+    /// Writes the address, the subnet and the health of `agent` into the map.
+    fn publish_machine(&self, feed: &mut Feed, agent: &AgentId) {
+        let machine = self.channels.get(agent).and_then(|state| {
+            let socket = state.socket?;
+            let subnet = self.subnets.slot_of(&socket).map(|slot| feed.map().ranges().subnet(slot));
+            Some(Machine {
+                address: socket.ip(),
+                subnet,
+                is_mute: state.is_down && subnet.is_some(),
+            })
+        });
+        feed.set(Entry::Machine(agent.clone(), machine));
+    }
+
+    /// Counts a change of one endpoint. An agent is asked to report when it gets its first endpoint of either kind.
     pub(super) fn count_endpoint(
         &mut self,
         cx: &mut Context,
@@ -114,213 +148,196 @@ impl Network {
         new: Option<&Endpoint>,
     ) {
         if let Some(new) = new {
-            let peer = self.peer(cx, &new.agent);
-            let count = &mut peer.endpoints[usize::from(new.is_attached)];
+            let count = self.channels.open(&new.agent, cx.now).endpoints.of_kind(new);
             *count += 1;
             if *count == 1 {
                 cx.send(&new.agent, Notice::RollCall);
             }
         }
         if let Some(old) = old {
-            self.peer(cx, &old.agent).endpoints[usize::from(old.is_attached)] -= 1;
+            *self.channels.open(&old.agent, cx.now).endpoints.of_kind(old) -= 1;
         }
     }
 
-    /// Messages can reach the agents from now on.
-    pub fn connected(&mut self, cx: &mut Context) {
-        self.plan_survey(cx);
-        self.call_roll(cx);
-    }
-
-    /// Has an agent probe a container that only machines on the network can reach.
-    pub fn relay_probe(&mut self, cx: &mut Context, agent: &AgentId, probe: ProbeRequest) {
-        cx.send(agent, Notice::Probe(self.term(), probe));
-    }
-
-    /// Asks every agent where it stands, because reports or answers may have been lost.
-    pub(super) fn call_roll(&mut self, cx: &mut Context) {
-        if self.is_founded || !self.stale.is_empty() {
-            cx.join_role();
-        }
-        for agent in Vec::from_iter(self.agents.keys().cloned()) {
-            self.peer(cx, &agent).heard_at = cx.now;
-            cx.send(&agent, Notice::RollCall);
-        }
-    }
-
-    /// An agent says where it listens and, if it follows the map, how far it is.
-    pub fn reported(
-        &mut self,
-        cx: &mut Context,
-        agent: &AgentId,
-        socket: SocketAddr,
-        progress: Option<Progress>,
-        apps: &dyn Apps,
-    ) {
-        self.peer(cx, agent).heard_at = cx.now;
-        if progress.as_ref().is_some_and(|it| it.revisions.is_ahead_of(self.revisions)) {
-            self.peer(cx, agent).is_waiting = false;
-            return cx.send(agent, Notice::SendSettings);
-        }
-        let needs_subnet = progress.is_some() && self.feed.map().subnet_of(agent).is_none();
-        if needs_subnet {
-            // The agent may have its task before the map has the endpoint.
-            self.publish(cx, apps);
-        }
-        let Peer { endpoints: [exposed, attached], socket: known, .. } = *self.peer(cx, agent);
-        let is_wanted = attached > 0 || self.snapshot.invited.contains_key(agent);
-        let is_joining = progress.is_some() && is_wanted && (needs_subnet || known != Some(socket));
-        let is_too_old = progress.as_ref().is_some_and(|it| it.tunnel.is_none());
-        let refusal = is_too_old.then(|| TOO_OLD.to_owned());
-        if let Some(reason) =
-            refusal.or_else(|| is_joining.then(|| self.grant_subnet(socket).err())?)
+    /// Gives the agent at `socket` a subnet, or returns the reason why it cannot have one.
+    pub(super) fn allocate_subnet(&mut self, map: &Map, socket: SocketAddr) -> Result<(), String> {
+        let own = socket.ip();
+        let kind = |address: IpAddr| (address.is_loopback(), address.is_ipv4());
+        let other = map.machines().values().find(|machine| machine.subnet.is_some());
+        if let Some(&Machine { address: other, .. }) = other
+            && kind(other) != kind(own)
         {
-            self.peer(cx, agent).is_waiting = false;
-            self.set_condition(cx, agent, Some(Condition::Broken(reason.clone())));
-            return cx.send(agent, Notice::Refused(reason));
-        }
-        if is_joining || (exposed > 0 && known != Some(socket)) {
-            self.admit_peer(cx, agent, socket);
-            self.publish(cx, apps);
-        }
-        let position = progress.as_ref().and_then(|it| it.position);
-        let peer = self.peer(cx, agent);
-        (peer.is_waiting, peer.position) = (progress.is_some(), position);
-        if let Some(progress) = &progress {
-            self.alias_reported(cx, agent, progress.has_alias);
-        }
-        self.tunnel_reported(cx, agent, progress.as_ref().and_then(|it| it.tunnel.clone()));
-        // A refusal is left to expire, so that the agent is not tried again at once.
-        if self.feed.map().subnet_of(agent).is_some() {
-            self.set_condition(cx, agent, progress.map(|it| it.condition));
-        }
-        self.answer_peer(cx, agent);
-    }
-
-    fn grant_subnet(&mut self, socket: SocketAddr) -> Result<(), String> {
-        let (map, own) = (self.feed.map(), socket.ip());
-        let kind = |it: IpAddr| (it.is_loopback(), it.is_ipv4());
-        let other = map.machines().values().find(|it| it.subnet.is_some()).map(|it| it.address);
-        if let Some(other) = other.filter(|it| kind(*it) != kind(own)) {
             return Err(format!(
                 "no tunnel can lead from {own} to the agent at {other}; give both an --ip that the other reaches"
             ));
         }
-        let holds_agent =
-            |range: overlay::Range| matches!(own, IpAddr::V4(it) if range.contains(it));
-        if let Some((flag, range)) =
-            map.ranges().by_flag().into_iter().find(|(_, it)| holds_agent(*it))
-        {
+        let contains_agent = |range: Range| matches!(own, IpAddr::V4(ip) if range.contains(ip));
+        let collision =
+            map.ranges().by_flag().into_iter().find(|(_, range)| contains_agent(*range));
+        if let Some((flag, range)) = collision {
             return Err(format!(
                 "{range} collides with the agent's address {own}; start the masters with another {flag}"
             ));
         }
-        let full = format!(
-            "{} has no /24 left; start the masters with a larger --network_container_range",
-            map.ranges().containers
-        );
-        self.subnets.claim(&socket, Site::number(socket)).map(drop).ok_or(full)
-    }
-
-    /// An agent that has come back with a new id takes the place of its old self, and keeps the subnet.
-    fn admit_peer(&mut self, cx: &mut Context, agent: &AgentId, socket: SocketAddr) {
-        let old = self.agents.iter().find(|(id, it)| *id != agent && it.socket == Some(socket));
-        if let Some(old) = old.map(|(id, _)| id.clone()) {
-            self.set_socket(cx, &old, None);
-        }
-        if self.peer(cx, agent).socket != Some(socket) {
-            self.dismiss_peer(cx, agent);
-        }
-        self.set_socket(cx, agent, Some(socket));
-    }
-
-    pub(super) fn dismiss_peer(&mut self, cx: &mut Context, agent: &AgentId) {
-        if let Some(socket) = self.peer(cx, agent).socket {
-            self.subnets.release(&socket, cx.wall);
-            self.set_socket(cx, agent, None);
+        match self.subnets.claim(&socket, Site::number(socket)) {
+            Some(_) => Ok(()),
+            None => Err(format!(
+                "{} has no /24 left; start the masters with a larger --network_container_range",
+                map.ranges().containers
+            )),
         }
     }
 
-    fn set_socket(&mut self, cx: &mut Context, agent: &AgentId, socket: Option<SocketAddr>) {
-        self.peer(cx, agent).socket = socket;
-        cx.persist(Path::Socket(agent.clone()).write(socket.map(|socket| Socket { socket })));
-        if socket.is_none() {
-            self.set_key(cx, agent, None);
-        }
-        if self.snapshot.encryption.stage.encrypts() {
-            cx.emit(Event::Reroute);
-        }
-        self.publish_peer(cx, agent);
-        // An address counts only within its agent's subnet.
-        let own = self.feed.map().endpoints().filter(|(.., it)| it.agent == *agent);
-        self.stale.extend(own.map(|(app, ..)| app.clone()));
+    pub(super) fn release_subnet(&mut self, socket: SocketAddr, wall: Timestamp) {
+        self.subnets.release(&socket, wall);
     }
 
-    pub(super) fn set_condition(
+    /// Forgets who had the subnets that were freed before this time.
+    pub(super) fn expire_reservations(&mut self, freed_before: Timestamp) {
+        self.subnets.forget(freed_before);
+    }
+
+    /// Stores the allocations that have changed since the last call.
+    pub(super) fn persist_subnets(&mut self, cx: &mut Context) {
+        for (slot, claim) in self.subnets.take_writes() {
+            cx.persist(Path::Subnet(slot).write(claim));
+        }
+    }
+
+    /// Stores and publishes the socket of `agent`. `None` takes the agent and its key out of the map.
+    pub(super) fn set_socket(
         &mut self,
         cx: &mut Context,
+        feed: &mut Feed,
         agent: &AgentId,
-        condition: Option<Condition>,
+        socket: Option<SocketAddr>,
     ) {
-        let is_mute = condition.as_ref().is_none_or(|it| it.failure().is_some());
-        if std::mem::replace(&mut self.peer(cx, agent).is_mute, is_mute) != is_mute {
-            self.publish_peer(cx, agent);
-            self.publish_soon(cx);
+        self.channels.open(agent, cx.now).socket = socket;
+        cx.persist(Path::Socket(agent.clone()).write(socket.map(|socket| Socket { socket })));
+        if socket.is_none() {
+            self.set_key(cx, feed, agent, None);
         }
-        let all = &mut self.snapshot.conditions;
-        if all.get(agent) != condition.as_ref() {
-            if all.remove(agent).is_some_and(|it| it.failure().is_some()) {
-                cx.want_offers();
-            }
-            if let Some(problem) = condition.as_ref().and_then(Condition::problem) {
-                tracing::warn!(agent.id = %agent, "the cluster's network on agent `{agent}`: {problem}");
-            }
-            all.extend(condition.map(|it| (agent.clone(), it)));
+        self.publish_machine(feed, agent);
+    }
+
+    /// Stores and publishes the WireGuard key of `agent`, if it differs.
+    pub(super) fn set_key(
+        &mut self,
+        cx: &mut Context,
+        feed: &mut Feed,
+        agent: &AgentId,
+        key: Option<PublicKey>,
+    ) {
+        let state = self.channels.open(agent, cx.now);
+        if state.key != key {
+            cx.persist(Path::Key(agent.clone()).write(key.clone().map(|key| Key { key })));
+            feed.set(Entry::PublicKey(agent.clone(), key.clone()));
+            state.key = key;
         }
     }
 
-    pub(super) fn send_news(&mut self, cx: &mut Context) {
-        let waiting = self.agents.iter().filter(|(_, it)| it.is_waiting);
-        for (_, agent) in BTreeSet::from_iter(waiting.map(|(id, it)| (it.heard_at, id.clone()))) {
-            self.answer_peer(cx, &agent);
+    /// Publishes whether `agent` is down, if that has changed.
+    pub(super) fn set_down(
+        &mut self,
+        cx: &mut Context,
+        feed: &mut Feed,
+        agent: &AgentId,
+        is_down: bool,
+    ) {
+        let state = self.channels.open(agent, cx.now);
+        if state.is_down != is_down {
+            state.is_down = is_down;
+            self.publish_machine(feed, agent);
+            publish_soon(cx);
         }
     }
 
-    fn answer_peer(&mut self, cx: &mut Context, agent: &AgentId) {
-        if !self.pace.allows(cx.now) {
-            return self.publish_soon(cx);
+    /// Asks every agent for a report, and counts its silence from now.
+    pub(super) fn request_reports(&mut self, cx: &mut Context) {
+        self.channels.reset_silence(cx.now);
+        for (agent, _) in self.channels.iter() {
+            cx.send(agent, Notice::RollCall);
         }
-        if let Some(peer) = self.agents.get_mut(agent).filter(|it| it.is_waiting)
-            && let Some(update) = self.feed.after(peer.position)
+    }
+
+    /// Notes that a report of `agent` has arrived, whether or not it will be accepted.
+    pub(super) fn heard_from(&mut self, agent: &AgentId, now: Instant) {
+        self.channels.open(agent, now);
+        self.channels.heard_from(agent, now);
+    }
+
+    /// Records a report. An agent that follows the map, and so has a `progress`, waits for an update from now on.
+    pub(super) fn accept_report(&mut self, agent: &AgentId, progress: Option<&Progress>) {
+        let Some(state) = self.channels.get_mut(agent) else { return };
+        state.position = progress.and_then(|progress| progress.position);
+        state.tunnel = progress.and_then(|progress| progress.tunnel.clone());
+        if progress.is_some() {
+            self.channels.mark_due(agent);
+        } else {
+            self.channels.clear_due(agent);
+        }
+    }
+
+    /// Answers a report with `notice` instead of an update.
+    pub(super) fn reject_report(&mut self, cx: &mut Context, agent: &AgentId, notice: Notice) {
+        self.channels.clear_due(agent);
+        cx.send(agent, notice);
+    }
+
+    /// Sends an update to each agent that waits for one, beginning with the one that has waited longest.
+    pub(super) fn send_updates(&mut self, cx: &mut Context, feed: &Feed) {
+        for agent in self.channels.due_by_age() {
+            self.send_update(cx, feed, &agent);
+        }
+    }
+
+    /// Sends `agent` what has changed since its position, if it waits for that and the rate limit allows it.
+    pub(super) fn send_update(&mut self, cx: &mut Context, feed: &Feed, agent: &AgentId) {
+        if !self.rate_limit.allows(cx.now) {
+            return publish_soon(cx);
+        }
+        if self.channels.is_due(agent)
+            && let Some(state) = self.channels.get(agent)
+            && let Some(update) = feed.after(state.position)
         {
-            peer.is_waiting = false;
-            self.pace.spent += update.size().max(Pace::LEAST_COST);
+            self.channels.clear_due(agent);
+            self.rate_limit.spend(update.size());
             cx.send(agent, Notice::Update(update));
         }
     }
+}
 
-    pub(super) fn review_peers(&mut self, cx: &mut Context) {
-        // Nobody is silent who cannot be heard.
-        let all = self.agents.keys().filter(|_| cx.is_connected);
-        for agent in Vec::from_iter(all.cloned()) {
-            let Peer { socket, endpoints, heard_at, .. } = *self.peer(cx, &agent);
-            let silence = cx.now.duration_since(heard_at);
-            let is_gone = silence > LONG_SILENCE && endpoints == [0; 2];
-            if silence > SILENCE {
-                self.set_condition(cx, &agent, None);
-            }
-            // A new leader knows of no balancer yet, so the members of an encrypted network stay.
-            if is_gone
-                || (self.attached.is_empty() && self.snapshot.encryption == Encryption::default())
-            {
-                self.dismiss_peer(cx, &agent);
-            }
-            if is_gone {
-                self.agents.remove(&agent);
-                self.snapshot.unaliased.remove(&agent);
-            } else if socket.is_none() && endpoints != [0; 2] {
-                cx.send(&agent, Notice::RollCall);
-            }
+impl EndpointCounts {
+    pub(super) const fn is_empty(self) -> bool {
+        self.attached == 0 && self.on_host_ports == 0
+    }
+
+    const fn of_kind(&mut self, endpoint: &Endpoint) -> &mut usize {
+        if endpoint.is_attached { &mut self.attached } else { &mut self.on_host_ports }
+    }
+}
+
+/// Keeps updates from crowding out launches and kills, which wait in the same queue for the master.
+#[derive(Debug, Default)]
+struct RateLimit {
+    window_start: Instant,
+    /// In entries of the map.
+    spent: usize,
+}
+
+impl RateLimit {
+    /// What may be sent in each [`BATCH_INTERVAL`]: two full updates, or fifty small ones.
+    const BUDGET: usize = 4_000;
+    const MIN_COST: usize = 80;
+
+    fn allows(&mut self, now: Instant) -> bool {
+        if now >= self.window_start + BATCH_INTERVAL {
+            *self = Self { window_start: now, spent: 0 };
         }
+        self.spent < Self::BUDGET
+    }
+
+    fn spend(&mut self, entries: usize) {
+        self.spent += entries.max(Self::MIN_COST);
     }
 }

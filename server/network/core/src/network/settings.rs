@@ -1,41 +1,37 @@
-//! Stores the isolation and the encryption, and takes over from the agents what a restore of the masters has lost.
+//! Stores the settings for isolation and encryption. After a restore from a backup, recovers newer ones from the agents.
 //!
 //! **Invariants:**
-//! * An agent whose settings are later gets no update until they have been taken over.
-//! * Nothing that an agent says opens or decrypts anything.
+//! * An agent whose settings are newer gets no update until they have been merged.
+//! * Settings from an agent can only tighten isolation and encryption.
 
 use model::AgentId;
 use overlay::Entry;
 use overlay::messages::Notice;
 use overlay::settings::{Isolation, Revisions, Settings};
 
-use super::Network;
+use super::{Network, publish_soon};
 use crate::records::Path;
 use crate::{Apps, Context, Encryption, Event};
 
 impl Network {
-    /// Says which projects and top-level groups are closed to each other.
+    /// Sets which projects and top-level groups are closed to each other.
     pub fn isolate(&mut self, cx: &mut Context, isolation: Isolation) {
-        self.set_isolation(cx, isolation);
-        self.set_revisions(
-            cx,
-            Revisions { isolation: self.after(cx, self.revisions.isolation), ..self.revisions },
-        );
+        self.store_isolation(cx, isolation);
+        let revision = next_revision(cx, self.revisions.isolation);
+        self.set_revisions(cx, Revisions { isolation: revision, ..self.revisions });
     }
 
-    /// An agent answers [`Notice::SendSettings`].
+    /// Merges the settings with which an agent answers [`Notice::SendSettings`].
     pub fn adopt(&mut self, cx: &mut Context, agent: &AgentId, theirs: &Settings, apps: &dyn Apps) {
         let own = self.revisions;
         if theirs.revisions.isolation > own.isolation {
-            self.set_isolation(cx, self.snapshot.isolation.and(&theirs.isolation));
+            self.store_isolation(cx, self.snapshot.isolation.and(&theirs.isolation));
         }
-        if let Some(stage) =
-            theirs.encryption.filter(|_| theirs.revisions.encryption > own.encryption)
+        if let Some(their_stage) = theirs.encryption
+            && theirs.revisions.encryption > own.encryption
         {
-            self.store_encryption(
-                cx,
-                Encryption { is_wanted: true, stage: stage.max(self.snapshot.encryption.stage) },
-            );
+            let stage = their_stage.max(self.snapshot.encryption.stage);
+            self.store_encryption(cx, Encryption { is_wanted: true, stage });
             self.are_invitations_stale = true;
             cx.emit(Event::Reroute);
         }
@@ -43,13 +39,11 @@ impl Network {
             tracing::warn!(
                 "agent `{agent}` has later settings of the network than the masters, which keep the stricter ones"
             );
-            self.set_revisions(
-                cx,
-                Revisions {
-                    isolation: own.isolation.max(theirs.revisions.isolation),
-                    encryption: own.encryption.max(theirs.revisions.encryption),
-                },
-            );
+            let merged = Revisions {
+                isolation: own.isolation.max(theirs.revisions.isolation),
+                encryption: own.encryption.max(theirs.revisions.encryption),
+            };
+            self.set_revisions(cx, merged);
             self.publish(cx, apps);
         }
         cx.send(agent, Notice::RollCall);
@@ -57,12 +51,11 @@ impl Network {
 
     pub(super) fn set_encryption(&mut self, cx: &mut Context, encryption: Encryption) {
         self.store_encryption(cx, encryption);
-        self.set_revisions(
-            cx,
-            Revisions { encryption: self.after(cx, self.revisions.encryption), ..self.revisions },
-        );
+        let revision = next_revision(cx, self.revisions.encryption);
+        self.set_revisions(cx, Revisions { encryption: revision, ..self.revisions });
     }
 
+    /// Writes the settings into the map.
     pub(super) fn publish_settings(&mut self) {
         let (isolation, encryption) = (self.snapshot.isolation.clone(), self.snapshot.encryption);
         self.feed.set(Entry::Isolation(isolation.is_complete()));
@@ -75,7 +68,7 @@ impl Network {
         }));
     }
 
-    fn set_isolation(&mut self, cx: &mut Context, isolation: Isolation) {
+    fn store_isolation(&mut self, cx: &mut Context, isolation: Isolation) {
         if self.snapshot.isolation != isolation {
             cx.persist(Path::Isolation.write(Some(&isolation)));
             self.snapshot.isolation = isolation;
@@ -83,24 +76,25 @@ impl Network {
     }
 
     fn store_encryption(&mut self, cx: &mut Context, encryption: Encryption) {
-        if std::mem::replace(&mut self.snapshot.encryption, encryption) != encryption {
-            cx.persist(
-                Path::Encryption.write(Some(encryption).filter(|it| *it != Encryption::default())),
-            );
+        if self.snapshot.encryption != encryption {
+            let record = (encryption != Encryption::default()).then_some(encryption);
+            cx.persist(Path::Encryption.write(record));
+            self.snapshot.encryption = encryption;
         }
     }
 
-    /// Runs after the writes of the settings, so that no stored revision stands for one that a crash has lost.
+    /// Must follow the writes of the settings, so that a crash cannot leave a new revision with an old setting.
     fn set_revisions(&mut self, cx: &mut Context, revisions: Revisions) {
         self.revisions = revisions;
         cx.persist(Path::Revisions.write(Some(revisions)));
-        if self.is_founded {
+        if self.is_initialized {
             self.publish_settings();
-            self.publish_soon(cx);
+            publish_soon(cx);
         }
     }
+}
 
-    fn after(&self, cx: &Context, revision: i64) -> i64 {
-        revision.saturating_add(1).max(cx.wall.as_millis())
-    }
+/// Revisions follow the wall clock, so that a change after a restore is newer than those that the restore has lost.
+fn next_revision(cx: &Context, revision: i64) -> i64 {
+    revision.saturating_add(1).max(cx.wall.as_millis())
 }
