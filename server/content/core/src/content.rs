@@ -1,31 +1,39 @@
-//! The state machine: its state, and the commands that tell it about its surroundings.
+//! The state machine: its state, its timers, and the step that follows every command.
+//!
+//! The store gives agents *orders*, such as to fetch or to release a root. An *inventory* is an agent's list of all roots
+//! that it holds, which `Order::Survey` asks for. *Discovery* is the short time after a subscription or the first use in
+//! which the store waits for the first inventories of all agents.
 //!
 //! **Invariants:**
-//! * Until there is an item, or somebody wakes it, nothing is stored or sent.
-//! * An agent counts as a holder only on its own word, and stops counting before it is told to release.
-//! * Nothing is copied, released or swept while the roster is incomplete.
+//! * Until there is an item, or a client wakes the store, nothing is stored or sent.
+//! * An agent counts as a holder only once it has said so itself, and stops counting before it is told to release.
+//! * Nothing is copied, released or swept before the master has listed all agents.
 
 mod agents;
 mod claims;
-mod jobs;
+mod folders;
 mod offsite;
-mod placing;
+mod placement;
+mod replication;
+mod reports;
 mod sweeping;
-mod ties;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use model::AgentId;
 use model::content::Digest;
-use model::{AgentId, Instant};
 use runtime::Part;
 
-pub use self::agents::Member;
-use crate::Event;
+use self::agents::Agents;
+use self::offsite::Offsite;
+use self::replication::Replication;
+pub use self::reports::Member;
+use self::sweeping::Retention;
 use crate::records::Path;
-use crate::{Context, Item, Records, Snapshot};
+use crate::{Context, Event, Item, Name, Records, Snapshot};
 
-/// What the host knows and the store does not.
+/// What the store reads of the other parts.
 pub trait Needs {
     /// The roots of every stored version of every app, and of every job. It is asked anew for each decision to delete.
     fn roots(&self) -> BTreeSet<Digest>;
@@ -36,43 +44,34 @@ pub trait Needs {
 /// What to check when a timer fires. A stale timer has no effect.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// The agents that have not answered by now are no longer waited for.
-    RollCall,
+    /// Discovery ends, although some agents have not answered.
+    Discovery,
     /// A request or its answer may have been lost.
-    Repeat(AgentId),
-    /// The agent is due to say again what it holds.
-    Survey(AgentId),
-    /// The agents that have failed to take this root may be tried again.
+    Resend(AgentId),
+    /// The agent's next inventory is due.
+    Inventory(AgentId),
+    /// The agents that have failed to fetch this root may be tried again.
     Retry(Digest),
     /// The off-site repository may be tried again.
     Offsite,
-    /// It is time to see what is needed.
+    /// It is time to look for items that are no longer needed.
     Review,
 }
 
 /// The state machine. Its public methods are its commands.
 #[derive(Debug)]
 pub struct Content {
-    keep_volumes_for: Duration,
-    state: Snapshot,
+    snapshot: Snapshot,
     /// Whether the master has listed all agents since we last subscribed.
-    is_complete: bool,
-    is_rehearsal: bool,
-    peers: BTreeMap<AgentId, agents::Peer>,
-    /// The agents whose first survey is open.
-    unheard: BTreeSet<AgentId>,
-    jobs: jobs::Jobs,
-    /// The roots whose holders may have to change.
-    due: BTreeSet<Digest>,
-    /// The roots that wait for another agent.
-    short: BTreeSet<Digest>,
-    /// When each agent has last failed to take a root.
-    failures: BTreeMap<Digest, BTreeMap<AgentId, Instant>>,
-    /// Since when this leader has known each item as unneeded. Unlike the record, this does not depend on a wall clock.
-    idle_since: BTreeMap<Digest, Instant>,
-    offsite: offsite::Offsite,
-    /// The cluster's generation.
-    era: u64,
+    knows_all_agents: bool,
+    /// Whether the cluster was restored only for a test, and so must not change what the original cluster uses.
+    is_read_only_restore: bool,
+    /// Changes when the masters are restored from a backup.
+    restore_generation: u64,
+    agents: Agents,
+    replication: Replication,
+    retention: Retention,
+    offsite: Offsite,
 }
 
 impl Part for Content {
@@ -82,110 +81,117 @@ impl Part for Content {
 }
 
 impl Content {
-    /// An empty store. `seed` keeps the ids of its jobs apart from those of other leaders.
-    pub fn new(keep_volumes_for: Duration, seed: u64, era: u64) -> Self {
+    /// An empty store. `seed` keeps the ids of its orders apart from those of other leaders.
+    pub fn new(keep_volumes_for: Duration, seed: u64, restore_generation: u64) -> Self {
         Self {
-            keep_volumes_for,
-            state: Snapshot::default(),
-            is_complete: false,
-            is_rehearsal: false,
-            peers: BTreeMap::new(),
-            unheard: BTreeSet::new(),
-            jobs: jobs::Jobs::new(seed),
-            due: BTreeSet::new(),
-            short: BTreeSet::new(),
-            failures: BTreeMap::new(),
-            idle_since: BTreeMap::new(),
-            offsite: offsite::Offsite::default(),
-            era,
+            snapshot: Snapshot::default(),
+            knows_all_agents: false,
+            is_read_only_restore: false,
+            restore_generation,
+            agents: Agents::new(seed),
+            replication: Replication::default(),
+            retention: Retention::new(keep_volumes_for),
+            offsite: Offsite::default(),
         }
     }
 
-    /// Goes on from the records of the last leader.
+    /// Loads the records of the last leader.
     pub fn restore(&mut self, cx: &mut Context, records: Records) {
         let Records { items, leftovers, unwritten } = records;
         if !(items.is_empty() && leftovers.is_empty() && unwritten.is_empty()) {
             self.wake(cx);
         }
-        self.offsite.leftovers = leftovers;
+        self.offsite.restore(leftovers);
         self.restore_unwritten(cx, unwritten);
-        for (root, mut item) in items {
-            // A failover has come between the two writes that move a tag.
-            for name in Vec::from_iter(item.tags().cloned()) {
-                let Some(other) = self.state.tagged(&name.text) else { continue };
-                let is_newer =
-                    |it: &Item| it.tags().any(|it| it.text == name.text && it.at > name.at);
-                if self.state.items.get(&other).is_some_and(|it| is_newer(it)) {
-                    item.lose_tag(&name.text);
-                    cx.persist(Path::Item(root).put(&item));
-                } else {
-                    self.update(cx, other, |it| it.lose_tag(&name.text));
-                }
-            }
-            self.state.set(root, Some(item));
+        for (root, item) in items {
+            self.restore_item(cx, root, item);
         }
     }
 
     /// Has the agents report from now on.
     pub fn wake(&mut self, cx: &mut Context) {
-        if !std::mem::replace(&mut self.state.is_awake, true) {
-            self.review_later(cx);
-            self.call_roll(cx);
+        if !self.snapshot.is_awake {
+            self.snapshot.is_awake = true;
+            self.retention.schedule_review(cx);
+            self.start_discovery(cx);
         }
     }
 
-    /// Begins or ends the time in which nothing is swept, and the off-site repository may only be read.
+    /// Begins or ends a read-only restore, during which nothing is swept and the off-site repository is only read.
     pub fn rehearse(&mut self, is_on: bool) {
-        self.is_rehearsal = is_on;
+        self.is_read_only_restore = is_on;
     }
 
-    /// Does what is due.
+    /// Handles the timers that are due.
     pub fn tick(&mut self, cx: &mut Context, needs: &dyn Needs) {
         while let Some(timer) = cx.take_due_timer() {
             match timer {
-                Timer::RollCall => self.end_roll_call(cx),
-                Timer::Repeat(agent) => self.jobs.repeat(agent),
-                Timer::Survey(agent) => self.survey_holder(cx, &agent),
-                Timer::Retry(root) => drop(self.due.insert(root)),
+                Timer::Discovery => self.end_discovery(cx),
+                Timer::Resend(agent) => self.agents.mark_due(&agent),
+                Timer::Inventory(agent) => self.refresh_inventory(cx, &agent),
+                Timer::Retry(root) => self.replication.enqueue([root]),
                 Timer::Offsite => {}
                 Timer::Review => self.review(cx, needs),
             }
         }
     }
 
-    /// Makes the decisions that follow from the commands since the last call.
+    /// Reconciles the roots that a command has affected, and sends the requests that are due. It must follow every command.
     pub fn settle(&mut self, cx: &mut Context) {
-        if self.is_complete && self.state.is_awake {
-            if self.unheard.is_empty() {
-                self.end_roll_call(cx);
+        if self.knows_all_agents && self.snapshot.is_awake {
+            if self.agents.are_all_verified() {
+                self.end_discovery(cx);
             }
-            while let Some(root) = self.due.pop_first() {
-                self.tend(cx, root);
+            while let Some(root) = self.replication.dequeue() {
+                self.reconcile_copies(cx, root);
             }
-            self.tend_offsite(cx);
+            self.reconcile_offsite(cx);
         }
         self.send_requests(cx);
     }
 
     /// The state for readers.
     pub const fn snapshot(&self) -> &Snapshot {
-        &self.state
+        &self.snapshot
+    }
+
+    /// Moving a tag takes two writes, so a failover can leave it on two items. The later push keeps it.
+    fn restore_item(&mut self, cx: &mut Context, root: Digest, mut item: Item) {
+        for tag in Vec::from_iter(item.tags().cloned()) {
+            let Some(other) = self.snapshot.tagged(&tag.text) else { continue };
+            let is_later = |name: &Name| name.text == tag.text && name.at > tag.at;
+            if self.snapshot.items.get(&other).is_some_and(|other| other.tags().any(is_later)) {
+                item.lose_tag(&tag.text);
+                cx.persist(Path::Item(root).put(&item));
+            } else {
+                self.update(cx, other, |other| other.lose_tag(&tag.text));
+            }
+        }
+        self.snapshot.set(root, Some(item));
     }
 
     fn store(&mut self, cx: &mut Context, root: Digest, item: Item) {
         cx.persist(Path::Item(root).put(&item));
-        self.state.set(root, Some(item));
-        self.due.insert(root);
+        self.snapshot.set(root, Some(item));
+        self.replication.enqueue([root]);
     }
 
     /// Changes an item if there is one, and stores it if it differs then.
     fn update(&mut self, cx: &mut Context, root: Digest, change: impl FnOnce(&mut Item)) {
-        let Some(old) = self.state.items.get(&root) else { return };
+        let Some(old) = self.snapshot.items.get(&root) else { return };
         let mut new = Item::clone(old);
         change(&mut new);
         if new != **old {
             self.store(cx, root, new);
         }
+    }
+
+    fn add_holder(&mut self, cx: &mut Context, root: Digest, agent: &AgentId) {
+        self.update(cx, root, |item| item.holders.extend([agent.clone()]));
+    }
+
+    fn remove_holder(&mut self, cx: &mut Context, root: Digest, agent: &AgentId) {
+        self.update(cx, root, |item| item.holders.retain(|holder| holder != agent));
     }
 }
 

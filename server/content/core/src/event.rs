@@ -6,12 +6,12 @@ use model::content::messages::Seeded;
 /// Something that concerns other parts.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Event {
-    /// More is known of the folders that instances have had since before 0.33.0.
+    /// What is known of the writable folders from before 0.33.0 has changed, or discovery has ended.
     CopiesReported,
-    /// An agent has just said this of the volumes that a tree or an image fills.
+    /// An agent has reported the state of its volumes that were filled from a tree or an image.
     Seeded(AgentId, Vec<Seeded>),
     /// It is time to look again at the unwritten volumes of this agent.
     ReviewTies(AgentId),
-    /// An agent with unwritten volumes has looked at them again.
+    /// An agent with unwritten volumes has answered a request for its inventory.
     Surveyed(AgentId),
 }

@@ -18,7 +18,7 @@ pub struct Item {
     pub kind: Kind,
     /// The oldest first.
     pub names: Vec<Name>,
-    /// The agents that held it when they were last heard. Some may be lost.
+    /// The agents that held it when they last reported. Some may be lost.
     pub holders: BTreeSet<AgentId>,
     pub(crate) saved: Option<Saved>,
     /// `None` while it is needed.
@@ -28,7 +28,7 @@ pub struct Item {
 /// What a root stands for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Kind {
-    /// It was found on an agent, and nobody has uploaded it since.
+    /// An inventory has listed it, and nobody has uploaded it since.
     Unknown,
     Tree,
     Image(ImageFacts),
@@ -106,7 +106,9 @@ impl Item {
     /// Gives up a tag that another image has got. The group keeps a name without it, since a rollback may want this one.
     pub(crate) fn lose_tag(&mut self, text: &str) {
         let lost = self.names.extract_if(.., |it| it.is_pushed && it.text == text).last();
-        lost.into_iter().for_each(|it| self.add_name(it.untagged()));
+        if let Some(tag) = lost {
+            self.add_name(tag.untagged());
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! The pure core of the content store: which images and trees there are, who may use them, and which agents hold them.
 //!
-//! The core runs inside Marathon's and writes into the same log entries. It never sees a byte of the content. It knows
-//! nothing of Marathon, and learns what is needed through [`Needs`].
+//! [`Content`] is a [`runtime::Part`] of the scheduler: each command leaves its writes, messages and events in a
+//! [`Context`]. It never sees a byte of the content. It knows no other part, and learns what is needed through [`Needs`].
 
 #![forbid(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]

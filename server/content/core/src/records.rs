@@ -19,9 +19,10 @@ pub(crate) struct Leftover {
     pub(crate) location: String,
 }
 
-/// The era in which an agent has last reported, and its volumes that were unwritten then.
+/// The volumes that were unwritten when an agent last reported.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Unwritten {
+    /// The restore generation at that time.
     pub(crate) era: u64,
     pub(crate) volumes: BTreeSet<VolumeId>,
 }
@@ -61,7 +62,7 @@ impl Path {
     }
 }
 
-/// What becomes of a record when all machines are lost, if it is one of the store and has to change.
+/// The write that removes the agents from a record, for a restore after all machines were lost. `None` if it needs none.
 pub fn without_machines(path: &str, value: &[u8]) -> Option<RecordWrite> {
     match Path::parse(path)? {
         path @ Path::Item(_) => {

@@ -16,13 +16,13 @@ use crate::{Item, Kind};
 pub struct Snapshot {
     /// By their roots.
     pub items: OrdMap<Digest, Arc<Item>>,
-    /// The agents on the roster whose version has a store.
+    /// The agents that the master lists, and whose version has a store.
     pub agents: OrdMap<AgentId, Agent>,
     /// The folders of instances that have yet to become volumes, on those agents.
     pub copies: OrdMap<AppId, OrdMap<AgentId, Copies>>,
     /// Whether the agents have been asked to report.
     pub is_awake: bool,
-    /// Whether they have just been asked, and some have yet to answer.
+    /// Whether discovery is under way: all agents have just been asked for their inventories, and some have yet to answer.
     pub is_calling: bool,
     /// The fingerprint of the off-site repository's location.
     pub(crate) offsite: Option<String>,
@@ -40,9 +40,9 @@ pub struct Snapshot {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Agent {
     pub host: Arc<str>,
-    /// Such an agent is a source, but what it holds counts as no copy.
+    /// Others can still fetch from such an agent, but what it holds does not count as a copy.
     pub is_deactivated: bool,
-    /// Whether it has answered a survey since the roster has last listed it. Only then are its holdings confirmed.
+    /// Whether it has sent an inventory since the master last listed it. Only then are its holdings verified.
     pub is_heard: bool,
     /// `host:port`; empty until its first report.
     pub address: Arc<str>,
@@ -66,8 +66,8 @@ impl Snapshot {
         let roots = BTreeSet::from_iter(groups.flat_map(|(_, all)| all).map(|it| it.1).chain(also));
         let items = roots.into_iter().filter_map(|root| {
             let mut item = Arc::clone(self.items.get(&root)?);
-            if !item.names.iter().all(|it| shows(&it.group)) {
-                Arc::make_mut(&mut item).names.retain(|it| shows(&it.group));
+            if !item.names.iter().all(|name| shows(&name.group)) {
+                Arc::make_mut(&mut item).names.retain(|name| shows(&name.group));
             }
             Some((root, item))
         });
@@ -89,10 +89,9 @@ impl Snapshot {
     }
 
     pub(crate) fn tagged(&self, text: &str) -> Option<Digest> {
-        let has_tag = |root: &&Digest| {
-            self.items.get(*root).is_some_and(|it| it.tags().any(|it| it.text == text))
-        };
-        self.by_tag.get(text).filter(has_tag).copied()
+        let root = self.by_tag.get(text)?;
+        let item = self.items.get(root)?;
+        item.tags().any(|tag| tag.text == text).then_some(*root)
     }
 
     /// The agents that have confirmed to this leader that they hold `root`.
@@ -100,7 +99,7 @@ impl Snapshot {
         self.live_holders(root).filter(|(_, it)| it.is_heard)
     }
 
-    /// The holders of `root` that are on the roster, confirmed or not.
+    /// The holders of `root` that the master lists, verified or not.
     pub fn live_holders(
         &self,
         root: &Digest,
@@ -109,7 +108,7 @@ impl Snapshot {
         holders.filter_map(|it| self.agents.get_key_value(it))
     }
 
-    /// The roots that `agent` held when it was last heard.
+    /// The roots that `agent` held when it last reported.
     pub fn held_by(&self, agent: &AgentId) -> impl Iterator<Item = &Digest> + use<'_> {
         self.by_holder.get(agent).into_iter().flatten()
     }
@@ -170,6 +169,29 @@ impl Snapshot {
     /// Whether `root` is an image or a tree, as far as anybody knows.
     pub fn kind_of(&self, root: &Digest) -> Option<&Kind> {
         self.items.get(root).map(|it| &it.kind)
+    }
+
+    /// Sets whether an inventory has confirmed the holdings of `agent`.
+    pub(crate) fn set_verified(&mut self, agent: &AgentId, is_verified: bool) {
+        if let Some(agent) = self.agents.get_mut(agent) {
+            agent.is_heard = is_verified;
+        }
+    }
+
+    /// Shows why `agent` could not do `what` with `root`, and logs each new reason.
+    pub(crate) fn record_problem(
+        &mut self,
+        agent: &AgentId,
+        root: Digest,
+        what: &str,
+        reason: &str,
+    ) {
+        let host = self.agents.get(agent).map_or(agent.as_str(), |known| &known.host);
+        let problem = format!("{host} could not {what}: {reason}");
+        if self.problem_of(&root) != Some(&problem) {
+            tracing::warn!("{root}: {problem}");
+            self.problems.insert(root, problem);
+        }
     }
 
     /// Replaces or removes an item, and keeps the indexes in step.

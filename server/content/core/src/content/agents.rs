@@ -1,279 +1,278 @@
-//! The talks with the agents: greetings, surveys, requests and reports.
+//! The channel to each agent, with the orders that it has yet to carry out.
+//!
+//! **Invariants:**
+//! * An agent has at most one open order for each root.
+//! * Every change of an agent's orders makes its channel due.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use model::content::Digest;
-use model::content::messages::{Order, Report, Request, Status};
+use model::content::messages::{Job, Order, Request};
 use model::{AgentId, AppId, Instant};
+use runtime::Channels;
 
-use super::jobs::Urgency;
-use super::{Content, Timer};
-use crate::{Agent, Context, Event, Item, Kind};
+use super::Timer;
+use crate::Context;
 
-/// How long the answers to a greeting of all agents are waited for.
-const ROLL_CALL: Duration = Duration::from_secs(10);
-const REPEAT: Duration = Duration::from_secs(3);
-const SURVEY_INTERVAL: Duration = Duration::from_secs(600);
-/// Each request brings a report, so the same answer to its wants must not follow at once.
+/// How many orders a request lists. The others wait for their turn.
+const MAX_LISTED: usize = 32;
+/// How often a request is repeated while it has open orders.
+const RESEND_INTERVAL: Duration = Duration::from_secs(3);
+/// Each request brings a report, so an unchanged answer to the report's wants must not follow at once.
 const ANSWER_INTERVAL: Duration = Duration::from_secs(1);
-/// How many of an agent's wants are answered at a time.
-const MAX_WANTS: usize = 256;
 
-type Sources = Vec<(Digest, Result<Vec<String>, String>)>;
+/// For each root that an agent wants: the addresses of the agents that have it, or why none will.
+pub(super) type Sources = Vec<(Digest, Result<Vec<String>, String>)>;
 
-/// An agent on the roster whose version has a store.
-#[derive(Debug, Clone)]
-pub struct Member {
-    pub host: Arc<str>,
-    /// Whether it gets no new tasks, as during and after a drain.
-    pub is_deactivated: bool,
+/// The kinds of orders, beginning with the one that a request lists first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Priority {
+    Inventory,
+    /// A copy for which a client waits.
+    Claim,
+    Release,
+    /// The cluster has only one such order at a time, so delaying it would delay all that follow.
+    Offsite,
+    /// Any other copy.
+    Repair,
 }
 
-/// What readers need not know of an agent.
+/// Sorts the orders of an agent: by priority, and then by id.
+type OrderKey = (Priority, u64);
+
+/// The agents that have a store.
 #[derive(Debug, Default)]
-pub(super) struct Peer {
-    /// The id of its open survey.
-    survey: Option<u64>,
+pub(super) struct Agents {
+    channels: Channels<AgentState>,
+    /// The agents whose recorded holdings an inventory has yet to confirm.
+    unverified: BTreeSet<AgentId>,
+    last_order_id: u64,
+    /// The priorities of the open orders, by their ids.
+    priorities: BTreeMap<u64, Priority>,
+    /// The open orders that concern a root.
+    by_root: BTreeMap<Digest, BTreeMap<AgentId, OrderKey>>,
+}
+
+#[derive(Debug, Default)]
+struct AgentState {
+    orders: BTreeMap<OrderKey, Order>,
+    /// The id of its open order for an inventory.
+    inventory: Option<u64>,
+    /// The roots that its launches wait for.
     wants: Vec<Digest>,
     /// What it was last told about those, and when.
-    answered: Option<(Sources, Instant)>,
-    /// The apps that have written copies on it.
-    pub(super) apps: Vec<AppId>,
+    last_answer: Option<(Sources, Instant)>,
+    /// The apps that have writable folders on it which have yet to become volumes.
+    folder_apps: Vec<AppId>,
 }
 
-impl Content {
-    /// The master has accepted the subscription. Its roster follows.
-    pub fn connected(&mut self, cx: &mut Context) {
-        Vec::from_iter(self.peers.keys().cloned()).iter().for_each(|it| self.drop_agent(cx, it));
-        self.is_complete = false;
-        self.call_roll(cx);
+impl Agents {
+    pub(super) fn new(seed: u64) -> Self {
+        Self { last_order_id: seed >> 1, ..Self::default() }
     }
 
-    /// The connection to the master has ended.
-    pub fn disconnected(&mut self) {
-        self.is_complete = false;
+    pub(super) fn ids(&self) -> Vec<AgentId> {
+        self.channels.agents()
     }
 
-    /// The master has listed some agents. One without an entry is lost, or has no store.
-    pub fn agents_listed(
+    /// Opens the channel to `agent`, unless it is open.
+    pub(super) fn open(&mut self, agent: &AgentId, now: Instant) {
+        self.channels.open(agent, now);
+    }
+
+    /// Forgets `agent`, and returns the roots of its cancelled orders.
+    pub(super) fn close(&mut self, cx: &mut Context, agent: &AgentId) -> Vec<Digest> {
+        let roots = self.cancel_where(agent, |_| true);
+        self.channels.close(agent);
+        self.unverified.remove(agent);
+        cx.timers.disarm(&Timer::Inventory(agent.clone()));
+        roots
+    }
+
+    pub(super) fn mark_unverified(&mut self, agent: &AgentId) {
+        self.unverified.insert(agent.clone());
+    }
+
+    /// Returns whether `agent` was unverified until now.
+    pub(super) fn mark_verified(&mut self, agent: &AgentId) -> bool {
+        self.unverified.remove(agent)
+    }
+
+    pub(super) fn is_unverified(&self, agent: &AgentId) -> bool {
+        self.unverified.contains(agent)
+    }
+
+    pub(super) fn are_all_verified(&self) -> bool {
+        self.unverified.is_empty()
+    }
+
+    /// Orders an inventory in place of any that is open. Returns `false` if `agent` has no channel.
+    pub(super) fn order_inventory(&mut self, agent: &AgentId) -> bool {
+        if let Some(open) = self.open_inventory(agent) {
+            self.remove_order(agent, open);
+        }
+        let id = self.add_order(agent, Priority::Inventory, Order::Survey);
+        if let Some(state) = self.channels.get_mut(agent) {
+            state.inventory = id;
+        }
+        id.is_some()
+    }
+
+    /// The id of the order for an inventory that `agent` has yet to answer.
+    pub(super) fn open_inventory(&self, agent: &AgentId) -> Option<u64> {
+        self.channels.get(agent)?.inventory
+    }
+
+    /// Adds an order, in place of any other for its root on that agent. Returns its id, or `None` if `agent` has no channel.
+    pub(super) fn add_order(
         &mut self,
-        cx: &mut Context,
-        agents: Vec<(AgentId, Option<Member>)>,
-        is_complete: bool,
-    ) {
-        for (id, member) in agents {
-            self.due.extend(self.state.held_by(&id));
-            let Some(Member { host, is_deactivated }) = member else {
-                self.drop_agent(cx, &id);
-                continue;
-            };
-            let known =
-                self.state.agents.get(&id).map(|it| (it.address.clone(), it.platform.clone()));
-            let (address, platform) = known.unwrap_or_default();
-            let agent = Agent { host, is_deactivated, is_heard: false, address, platform };
-            self.state.agents.insert(id.clone(), agent);
-            self.peers.entry(id.clone()).or_default();
-            self.greet(cx, &id);
+        agent: &AgentId,
+        priority: Priority,
+        order: Order,
+    ) -> Option<u64> {
+        let root = root_of(&order);
+        if let Some(root) = &root {
+            self.cancel(agent, root);
         }
-        if is_complete && !self.is_complete {
-            self.due.extend(self.state.items.keys());
+        let state = self.channels.get_mut(agent)?;
+        self.last_order_id += 1;
+        let id = self.last_order_id;
+        state.orders.insert((priority, id), order);
+        self.priorities.insert(id, priority);
+        if let Some(root) = root {
+            self.by_root.entry(root).or_default().insert(agent.clone(), (priority, id));
         }
-        self.is_complete = is_complete;
+        self.channels.mark_due(agent);
+        Some(id)
     }
 
-    pub(super) fn call_roll(&mut self, cx: &mut Context) {
-        self.state.is_calling = self.state.is_awake;
-        if self.state.is_awake && cx.is_connected {
-            cx.join_role();
-            cx.timers.arm(cx.now + ROLL_CALL, Timer::RollCall);
-            Vec::from_iter(self.peers.keys().cloned()).iter().for_each(|it| self.greet(cx, it));
+    /// Removes an order that has ended or is cancelled; `None` if `agent` has no such order.
+    pub(super) fn remove_order(&mut self, agent: &AgentId, id: u64) -> Option<Order> {
+        let priority = *self.priorities.get(&id)?;
+        let state = self.channels.get_mut(agent)?;
+        let order = state.orders.remove(&(priority, id))?;
+        if state.inventory == Some(id) {
+            state.inventory = None;
         }
-    }
-
-    pub(super) fn end_roll_call(&mut self, cx: &mut Context) {
-        if std::mem::take(&mut self.state.is_calling) {
-            cx.timers.disarm(&Timer::RollCall);
-            self.due.append(&mut self.short);
-            cx.emit(Event::CopiesReported);
-        }
-    }
-
-    /// The agent's process may be new, and its disk empty.
-    fn greet(&mut self, cx: &mut Context, agent: &AgentId) {
-        if self.state.is_awake {
-            // The copies that have made these a surplus may be gone by now.
-            self.due.extend(self.jobs.cancel_all(agent, |it| it == Urgency::Release));
-            self.unheard.insert(agent.clone());
-            self.survey(cx, agent);
-        }
-    }
-
-    fn drop_agent(&mut self, cx: &mut Context, agent: &AgentId) {
-        self.note_copies(cx, agent, Vec::new());
-        for root in self.jobs.cancel_all(agent, |_| true) {
-            self.note_jobs_of(root);
-        }
-        self.peers.remove(agent);
-        self.unheard.remove(agent);
-        self.state.agents.remove(agent);
-        cx.timers.disarm(&Timer::Survey(agent.clone()));
-    }
-
-    /// Has `agent` report again. An open survey is replaced, since its result may be older than the reason for this one.
-    pub fn survey(&mut self, cx: &mut Context, agent: &AgentId) {
-        let Some(peer) = self.peers.get_mut(agent) else { return };
-        if let Some(open) = peer.survey {
-            self.jobs.remove(agent, open);
-        }
-        peer.survey = Some(self.jobs.add(agent, Urgency::Survey, Order::Survey));
-        cx.timers.arm(cx.now + SURVEY_INTERVAL, Timer::Survey(agent.clone()));
-    }
-
-    /// Whether `agent` has yet to answer a survey.
-    pub fn is_surveying(&self, agent: &AgentId) -> bool {
-        self.peers.get(agent).is_some_and(|peer| peer.survey.is_some())
-    }
-
-    pub(super) fn survey_holder(&mut self, cx: &mut Context, agent: &AgentId) {
-        if self.state.held_by(agent).next().is_some() || self.unheard.contains(agent) {
-            self.survey(cx, agent);
-        } else {
-            cx.timers.arm(cx.now + SURVEY_INTERVAL, Timer::Survey(agent.clone()));
-        }
-    }
-
-    /// An agent has reported.
-    pub fn reported(&mut self, cx: &mut Context, id: &AgentId, report: Report) {
-        let Report { address, platform, jobs, mut wants, needs_survey, volumes, copies } = report;
-        let Some(agent) = self.state.agents.get(id).filter(|_| self.state.is_awake) else { return };
-        if (&*agent.address, &*agent.platform) != (&*address, &*platform) {
-            let agent =
-                Agent { address: address.into(), platform: platform.into(), ..agent.clone() };
-            self.state.agents.insert(id.clone(), agent);
-        }
-        self.note_copies(cx, id, copies);
-        self.note_volumes(cx, id, volumes);
-        let survey = self.peers.get(id).and_then(|it| it.survey);
-        // The survey may have been made before any of the other jobs ended.
-        let (surveys, others): (Vec<_>, Vec<_>) =
-            jobs.into_iter().partition(|it| Some(it.0) == survey);
-        for (job, status) in surveys.into_iter().chain(others) {
-            if status != Status::Running
-                && let Some(order) = self.jobs.remove(id, job)
-            {
-                self.job_ended(cx, id, order, status);
-            }
-        }
-        if needs_survey && survey.is_none() {
-            self.survey(cx, id);
-        }
-        wants.truncate(MAX_WANTS);
-        let sources = self.sources_for(id, &wants);
-        let Some(peer) = self.peers.get_mut(id) else { return };
-        peer.wants = wants;
-        let is_fresh =
-            |(told, at): &(Sources, Instant)| *told == sources && cx.now < *at + ANSWER_INTERVAL;
-        if !sources.is_empty() && !peer.answered.as_ref().is_some_and(is_fresh) {
-            self.jobs.repeat(id.clone());
-        }
-    }
-
-    fn job_ended(&mut self, cx: &mut Context, agent: &AgentId, order: Order, status: Status) {
-        let outcome = match status {
-            Status::Failed(reason) => Err(reason.chars().take(1_000).collect::<String>()),
-            Status::Found(found) => Ok(found),
-            Status::Done | Status::Running => Ok(Vec::new()),
-        };
-        match order {
-            Order::Survey => {
-                self.peers.entry(agent.clone()).or_default().survey = None;
-                cx.emit_all(
-                    self.state.has_unwritten(agent).then(|| Event::Surveyed(agent.clone())),
-                );
-                match outcome {
-                    Ok(found) => self.surveyed(cx, agent, found.into_iter().collect()),
-                    Err(reason) => {
-                        tracing::warn!("the agent {agent} cannot list its store: {reason}");
-                        cx.timers.arm(cx.now + ROLL_CALL, Timer::Survey(agent.clone()));
-                    }
-                }
-            }
-            Order::Hold(root, _) | Order::Restore(root) => {
-                self.copy_ended(cx, agent, root, outcome.map(drop))
-            }
-            // If it has failed, the next survey finds the root again.
-            Order::Release(roots) => self.due.extend(roots),
-            Order::Save(root) => self.save_ended(cx, agent, root, outcome.map(drop)),
-            Order::Forget(roots) => self.forgetting_ended(cx, &roots, outcome.map(drop)),
-        }
-    }
-
-    fn surveyed(&mut self, cx: &mut Context, agent: &AgentId, found: BTreeMap<Digest, u64>) {
-        for root in
-            Vec::from_iter(self.state.held_by(agent).filter(|it| !found.contains_key(it)).copied())
+        self.priorities.remove(&id);
+        if let Some(root) = root_of(&order)
+            && let Some(agents) = self.by_root.get_mut(&root)
         {
-            tracing::warn!("the agent {agent} no longer holds {root}");
-            self.update(cx, root, |it| it.holders.retain(|it| it != agent));
+            agents.remove(agent);
+            if agents.is_empty() {
+                self.by_root.remove(&root);
+            }
         }
-        for (root, bytes) in found {
-            if self.jobs.releasing(&root).any(|it| it == agent) {
-                continue;
-            }
-            if !self.state.items.contains_key(&root) {
-                self.state.set(root, Some(Item::new(bytes, Kind::Unknown, cx.wall)));
-            }
-            self.update(cx, root, |it| it.holders.extend([agent.clone()]));
-        }
-        if self.unheard.remove(agent) {
-            self.state.agents.get_mut(agent).into_iter().for_each(|it| it.is_heard = true);
-            self.due.extend(self.state.held_by(agent));
-            // Otherwise each answer to a roll call would cost a look at all of those.
-            if !self.state.is_calling {
-                self.due.append(&mut self.short);
-            }
+        self.channels.mark_due(agent);
+        Some(order)
+    }
+
+    /// Cancels the order that `agent` has for `root`, if any.
+    pub(super) fn cancel(&mut self, agent: &AgentId, root: &Digest) {
+        if let Some(&(_, id)) = self.by_root.get(root).and_then(|agents| agents.get(agent)) {
+            self.remove_order(agent, id);
         }
     }
 
-    fn sources_for(&self, agent: &AgentId, wants: &[Digest]) -> Sources {
-        wants.iter().filter_map(|root| Some((*root, self.sources_of(agent, root)?))).collect()
+    /// Cancels the orders of `agent` whose priority `matches`, and returns their roots.
+    pub(super) fn cancel_where(
+        &mut self,
+        agent: &AgentId,
+        matches: impl Fn(Priority) -> bool,
+    ) -> Vec<Digest> {
+        let keys = self.channels.get(agent).into_iter().flat_map(|state| state.orders.keys());
+        let ids =
+            Vec::from_iter(keys.filter(|(priority, _)| matches(*priority)).map(|(_, id)| *id));
+        ids.into_iter().filter_map(|id| root_of(&self.remove_order(agent, id)?)).collect()
     }
 
-    /// `None` while some may still turn up.
-    fn sources_of(&self, asker: &AgentId, root: &Digest) -> Option<Result<Vec<String>, String>> {
-        let others = self.state.sources(root).filter(|(id, _)| *id != asker);
-        let addresses = Vec::from_iter(others.map(|(_, it)| it.address.to_string()));
-        // A copy may have reached the asker while its launch has been waiting, and no other agent need ever get one.
-        let mut holders = self.state.live_holders(root).peekable();
-        let is_only_holder = holders.peek().is_some() && holders.all(|(id, _)| id == asker);
-        if !addresses.is_empty() || (is_only_holder && self.is_complete && !self.state.is_calling) {
-            return Some(Ok(addresses));
-        }
-        let may_come = !self.is_complete
-            || self.state.is_calling
-            || self.state.live_holders(root).next().is_some()
-            || self.state.is_copying(root)
-            || self.due.contains(root);
-        let problem = self.state.problem_of(root).map(|it| format!(" ({it})")).unwrap_or_default();
-        (!may_come).then(|| {
-            Err(format!(
-                "no agent that can be reached holds {root}{problem}; run `ekiden deploy` or `ekiden image push` again to upload it"
-            ))
-        })
+    pub(super) fn is_order_open(&self, id: u64) -> bool {
+        self.priorities.contains_key(&id)
     }
 
-    pub(super) fn send_requests(&mut self, cx: &mut Context) {
-        for agent in self.jobs.take_outdated() {
-            let Some(peer) = self.peers.get(&agent).filter(|_| cx.is_connected) else { continue };
-            let (jobs, sources) = (self.jobs.listed(&agent), self.sources_for(&agent, &peer.wants));
-            if jobs.is_empty() {
-                cx.timers.disarm(&Timer::Repeat(agent.clone()));
-            } else {
-                cx.timers.arm(cx.now + REPEAT, Timer::Repeat(agent.clone()));
-            }
-            self.peers.entry(agent.clone()).or_default().answered = Some((sources.clone(), cx.now));
-            cx.send(&agent, Request { jobs, sources, ..Request::default() });
+    /// Whether `agent` has any open order for `root`.
+    pub(super) fn has_order(&self, agent: &AgentId, root: &Digest) -> bool {
+        self.by_root.get(root).is_some_and(|agents| agents.contains_key(agent))
+    }
+
+    /// The agents that have been told to fetch `root`, from other agents or from the off-site repository.
+    pub(super) fn fetching(&self, root: &Digest) -> impl Iterator<Item = &AgentId> + use<'_> {
+        self.orders_for(root)
+            .filter(|(_, order)| matches!(order, Order::Hold(..) | Order::Restore(_)))
+            .map(|(agent, _)| agent)
+    }
+
+    /// The agents that have been told to release `root`.
+    pub(super) fn releasing(&self, root: &Digest) -> impl Iterator<Item = &AgentId> + use<'_> {
+        self.orders_for(root)
+            .filter(|(_, order)| matches!(order, Order::Release(_)))
+            .map(|(agent, _)| agent)
+    }
+
+    /// The roots that the launches of `agent` wait for.
+    pub(super) fn wants(&self, agent: &AgentId) -> &[Digest] {
+        self.channels.get(agent).map_or(&[], |state| &state.wants)
+    }
+
+    /// Records what `agent` wants. It is owed a request if there are `sources` that it has not just been told.
+    pub(super) fn set_wants(
+        &mut self,
+        agent: &AgentId,
+        wants: Vec<Digest>,
+        sources: &Sources,
+        now: Instant,
+    ) {
+        let Some(state) = self.channels.get_mut(agent) else { return };
+        state.wants = wants;
+        let was_just_told = state
+            .last_answer
+            .as_ref()
+            .is_some_and(|(told, at)| told == sources && now < *at + ANSWER_INTERVAL);
+        if !sources.is_empty() && !was_just_told {
+            self.channels.mark_due(agent);
         }
+    }
+
+    /// The apps with writable folders in the last report of `agent`; `None` if it has no channel.
+    pub(super) fn folder_apps_mut(&mut self, agent: &AgentId) -> Option<&mut Vec<AppId>> {
+        self.channels.get_mut(agent).map(|state| &mut state.folder_apps)
+    }
+
+    pub(super) fn mark_due(&mut self, agent: &AgentId) {
+        self.channels.mark_due(agent);
+    }
+
+    /// Removes and returns the agents that are owed a request.
+    pub(super) fn take_due(&mut self, cx: &Context) -> BTreeSet<AgentId> {
+        self.channels.take_due(cx)
+    }
+
+    /// Sends `agent` its open orders, with the `sources` of what it wants.
+    pub(super) fn send_request(&mut self, cx: &mut Context, agent: &AgentId, sources: Sources) {
+        let Some(state) = self.channels.get_mut(agent) else { return };
+        if state.orders.is_empty() {
+            cx.timers.disarm(&Timer::Resend(agent.clone()));
+        } else {
+            cx.timers.arm(cx.now + RESEND_INTERVAL, Timer::Resend(agent.clone()));
+        }
+        state.last_answer = Some((sources.clone(), cx.now));
+        let listed = state.orders.iter().take(MAX_LISTED);
+        let orders = listed.map(|(&(_, id), order)| Job { id, order: order.clone() }).collect();
+        cx.send(agent, Request { jobs: orders, sources, ..Request::default() });
+    }
+
+    fn orders_for(&self, root: &Digest) -> impl Iterator<Item = (&AgentId, &Order)> + use<'_> {
+        let keys = self.by_root.get(root).into_iter().flatten();
+        keys.filter_map(|(agent, key)| Some((agent, self.channels.get(agent)?.orders.get(key)?)))
+    }
+}
+
+/// A release is always for a single root, so that it can be cancelled without affecting others.
+fn root_of(order: &Order) -> Option<Digest> {
+    match order {
+        Order::Hold(root, _) | Order::Restore(root) | Order::Save(root) => Some(*root),
+        Order::Release(roots) => roots.first().copied(),
+        Order::Survey | Order::Forget(_) => None,
     }
 }

@@ -1,11 +1,12 @@
-//! What clients do: they name what they have uploaded, and remove what they have pushed.
+//! Carries out the requests of clients, which name what they have uploaded, and remove what they have pushed.
 
 use model::AgentId;
 use model::content::calls::Summary;
 use model::content::messages::Order;
 use model::content::{Digest, ImageName};
 
-use super::jobs::Urgency;
+use super::agents::Priority;
+use super::placement::COPIES;
 use super::{Content, Needs};
 use crate::item::MAX_NAMES;
 use crate::{Change, Context, Item, Kind, Name, Refusal};
@@ -36,8 +37,8 @@ impl Content {
         name: Name,
         upload: Option<(AgentId, Summary)>,
     ) -> Result<(), Refusal> {
-        let (taker, summary) = upload.unzip();
-        let known = self.state.items.get(&root).map(|it| Item::clone(it));
+        let (receiver, summary) = upload.unzip();
+        let known = self.snapshot.items.get(&root).map(|item| Item::clone(item));
         let mut item = match summary {
             Some(Summary { bytes, image }) => {
                 let kind = image.map_or(Kind::Tree, Kind::Image);
@@ -49,40 +50,41 @@ impl Content {
         if item.kind.contradicts(is_image) {
             return Err(Refusal::wrong_kind(&name.text, is_image));
         }
-        if name.is_pushed && item.tags().filter(|it| it.text != name.text).count() >= MAX_NAMES {
+        if name.is_pushed && item.tags().filter(|tag| tag.text != name.text).count() >= MAX_NAMES {
             return Err(Refusal::TooManyNames);
         }
-        let former = self.state.tagged(&name.text).filter(|it| *it != root);
+        let previously_tagged = self.snapshot.tagged(&name.text).filter(|other| *other != root);
         item.unneeded_since = item.unneeded_since.filter(|_| !name.is_pushed).map(|_| cx.wall);
         item.add_name(Name { at: cx.wall, ..name.clone() });
         self.wake(cx);
-        self.idle_since.remove(&root);
-        item.saved = item.saved.or(self.offsite_again(cx, root));
+        self.retention.reset(&root);
+        item.saved = item.saved.or(self.offsite.cancel_deletion(cx, root));
         // In this order, a failover in between cannot leave the tag without an image.
         self.store(cx, root, item);
-        former.into_iter().for_each(|it| self.update(cx, it, |it| it.lose_tag(&name.text)));
-        // Somebody may have made room.
-        self.failures.remove(&root);
-        taker.into_iter().for_each(|it| self.hold_upload(cx, &it, root));
+        if let Some(other) = previously_tagged {
+            self.update(cx, other, |item| item.lose_tag(&name.text));
+        }
+        // The client may have freed disk space before trying again.
+        self.replication.clear_failures(&root);
+        if let Some(agent) = receiver {
+            self.hold_upload(cx, &agent, root);
+        }
         Ok(())
     }
 
-    /// The agent that has taken an upload has all of it already.
+    /// Makes the agent that has received an upload a holder, since it has all the data already.
     fn hold_upload(&mut self, cx: &mut Context, agent: &AgentId, root: Digest) {
-        let is_there = self.state.sources(&root).any(|(id, _)| id == agent)
-            || self.jobs.getting(&root).any(|it| it == agent);
-        let copies = self.state.sources(&root).filter(|(_, it)| !it.is_deactivated).count();
-        if !is_there && copies < 2 && self.state.agents.contains_key(agent) {
-            if self.jobs.releasing(&root).any(|it| it == agent) {
-                // An open survey may be from before that release.
+        let is_holder = self.snapshot.sources(&root).any(|(id, _)| id == agent)
+            || self.agents.fetching(&root).any(|id| id == agent);
+        let copies =
+            self.snapshot.sources(&root).filter(|(_, source)| !source.is_deactivated).count();
+        if !is_holder && copies < COPIES && self.snapshot.agents.contains_key(agent) {
+            if self.agents.releasing(&root).any(|id| id == agent) {
+                // An open inventory may have been taken before that release.
                 self.survey(cx, agent);
             }
-            self.order_copy(
-                agent,
-                root,
-                Urgency::Claim,
-                Order::Hold(root, self.addresses_of(&root)),
-            );
+            let order = Order::Hold(root, self.addresses_of(&root));
+            self.order_copy(agent, root, Priority::Claim, order);
         }
     }
 
@@ -93,11 +95,11 @@ impl Content {
         name: String,
         needs: &dyn Needs,
     ) -> Result<(), Refusal> {
-        if self.state.tagged(&name) != Some(root) {
+        if self.snapshot.tagged(&name) != Some(root) {
             return Err(Refusal::NotPushed(name));
         }
-        self.update(cx, root, |it| it.names.retain(|it| it.text != name));
-        let is_nameless = self.state.items.get(&root).is_some_and(|it| it.names.is_empty());
+        self.update(cx, root, |item| item.names.retain(|other| other.text != name));
+        let is_nameless = self.snapshot.items.get(&root).is_some_and(|item| item.names.is_empty());
         if is_nameless && self.may_sweep(needs) && !needs.roots().contains(&root) {
             self.sweep(cx, root);
         }

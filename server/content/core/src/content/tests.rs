@@ -40,15 +40,14 @@ struct Machine {
     held: BTreeSet<Digest>,
     is_deactivated: bool,
     is_full: bool,
-    /// Whether requests to it are lost.
-    is_deaf: bool,
+    loses_requests: bool,
     wants: Vec<Digest>,
     statuses: BTreeMap<u64, Status>,
 }
 
 struct World {
     core: Hosted<Content>,
-    era: u64,
+    restore_generation: u64,
     now: Instant,
     /// How far the wall clock is ahead.
     skew: Duration,
@@ -77,7 +76,7 @@ impl World {
             |it: &&str| (agent(it), Machine { host: it[..1].to_owned(), ..Machine::default() });
         let mut world = Self {
             core: Hosted::new(Content::new(DAY, 0, 0)),
-            era: 0,
+            restore_generation: 0,
             now: Instant::ZERO,
             skew: Duration::ZERO,
             needs: Definitions::default(),
@@ -94,8 +93,11 @@ impl World {
     fn fail_over(&mut self, is_complete: bool) {
         let mut records = Records::default();
         self.records.iter().for_each(|(path, value)| records.add(path, value).unwrap());
-        self.core =
-            Hosted::new(Content::new(7 * DAY, (self.requests.len() as u64) << 32, self.era));
+        self.core = Hosted::new(Content::new(
+            7 * DAY,
+            (self.requests.len() as u64) << 32,
+            self.restore_generation,
+        ));
         let location = self.location.clone();
         self.run(|core, cx, _| {
             core.restore(cx, records);
@@ -141,7 +143,7 @@ impl World {
         let (mut effects, mut count) = (VecDeque::from(effects), 0);
         while let Some(effect) = effects.pop_front() {
             count += 1;
-            assert!(count < 10_000, "the talk does not end");
+            assert!(count < 10_000, "the exchange of messages does not end");
             if let Effect::Persist(write) = effect {
                 match write.value {
                     Some(value) => self.records.insert(write.path, value.to_vec()),
@@ -162,7 +164,7 @@ impl World {
     }
 
     fn serve(&mut self, id: &AgentId, request: &Request) -> Option<Report> {
-        let machine = self.machines.get_mut(id).filter(|it| !it.is_deaf)?;
+        let machine = self.machines.get_mut(id).filter(|it| !it.loses_requests)?;
         machine.statuses.retain(|id, _| request.jobs.iter().any(|it| it.id == *id));
         for job in &request.jobs {
             if !machine.statuses.contains_key(&job.id) {

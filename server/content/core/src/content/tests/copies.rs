@@ -73,38 +73,38 @@ fn a_full_agent_is_passed_over_with_its_reason_and_tried_again_later() {
 }
 
 #[test]
-fn a_new_leader_releases_nothing_on_the_word_of_a_record() {
+fn a_new_leader_releases_nothing_before_the_holders_are_verified() {
     let mut world = World::of(&["a", "b"]);
     world.deploy(A);
     world.machines.insert(agent("c"), Machine { held: [A].into(), ..Machine::default() });
-    world.machine(&agent("a")).is_deaf = true;
+    world.machine(&agent("a")).loses_requests = true;
     world.fail_over(true);
     world.advance(Duration::from_secs(60));
     assert_eq!(world.holders(A).len(), 3);
-    world.machine(&agent("a")).is_deaf = false;
+    world.machine(&agent("a")).loses_requests = false;
     world.advance(Duration::from_secs(5));
     assert_eq!(world.holders(A).len(), 2);
 }
 
 #[test]
-fn a_release_that_has_not_arrived_is_called_off_when_the_others_are_lost() {
+fn a_release_that_has_not_arrived_is_cancelled_when_the_others_are_lost() {
     let mut world = World::of(&["a", "b"]);
     world.deploy(A);
     world.machine(&agent("a")).is_deactivated = true;
     world.list(&[agent("a")], true);
-    world.machine(&agent("a")).is_deaf = true;
+    world.machine(&agent("a")).loses_requests = true;
     world.add(&agent("c"), Machine::default());
     let mut jobs = world.requests.iter().flat_map(|(_, it)| &it.jobs);
     assert!(jobs.any(|it| it.order == Order::Release(vec![A])));
     world.lose(&agent("b"));
     world.lose(&agent("c"));
-    world.machine(&agent("a")).is_deaf = false;
+    world.machine(&agent("a")).loses_requests = false;
     world.advance(Duration::from_secs(60));
     assert_eq!(world.holders(A), [agent("a")]);
 }
 
 #[test]
-fn nothing_is_copied_on_an_incomplete_roster() {
+fn nothing_is_copied_before_all_agents_are_listed() {
     let mut world = World::of(&["a", "b", "c"]);
     world.deploy(A);
     world.machines.remove(&world.holders(A)[0]);
@@ -135,7 +135,7 @@ fn the_only_holder_gets_an_answer_to_its_own_want() {
 }
 
 #[test]
-fn a_want_gets_the_holders_nothing_while_they_are_unheard_and_else_the_cure() {
+fn a_want_gets_the_holders_or_nothing_while_they_are_unverified_or_else_an_error() {
     let mut world = World::of(&["a", "b"]);
     world.deploy(A);
     let answer = |world: &mut World| {
@@ -148,7 +148,7 @@ fn a_want_gets_the_holders_nothing_while_they_are_unheard_and_else_the_cure() {
     };
     assert_eq!(answer(&mut world), Some(Ok(vec!["a:5051".to_owned(), "b:5051".to_owned()])));
     world.lose(&agent("a"));
-    world.machine(&agent("b")).is_deaf = true;
+    world.machine(&agent("b")).loses_requests = true;
     world.list(&[agent("b")], true);
     assert_eq!(answer(&mut world), None);
     world.lose(&agent("b"));

@@ -40,23 +40,23 @@ fn a_claim_a_failover_and_a_jump_of_the_clock_each_leave_a_whole_grace() {
 }
 
 #[test]
-fn nothing_is_swept_in_a_rehearsal_in_a_hearing_or_on_an_incomplete_roster() {
-    let doubts: [fn(&mut World); 3] = [
+fn nothing_is_swept_in_a_read_only_restore_in_a_resync_or_before_all_agents_are_listed() {
+    let obstacles: [fn(&mut World); 3] = [
         |it| it.core.get_mut().rehearse(true),
         |it| it.needs.is_resyncing = true,
         |it| it.fail_over(false),
     ];
-    for doubt in doubts {
+    for obstacle in obstacles {
         let mut world = World::of(&["a", "b"]);
         world.upload(A, "site");
-        doubt(&mut world);
+        obstacle(&mut world);
         world.advance(2 * DAY);
         assert_eq!(world.holders(A).len(), 2);
     }
 }
 
 #[test]
-fn what_is_found_is_kept_like_a_volume_and_not_copied() {
+fn an_unknown_item_is_kept_like_a_volume_and_not_copied() {
     let mut world = World::of(&["a", "b"]);
     world.machine(&agent("a")).held.insert(B);
     world.deploy(A);
@@ -157,10 +157,10 @@ fn an_unwritten_volume_is_remembered_through_a_failover_but_not_through_a_restor
         core.reported(cx, &agent("a"), Report { volumes, ..Report::default() });
     });
     world.lose(&agent("a"));
-    for era in [0, 1] {
-        world.era = era;
+    for generation in [0, 1] {
+        world.restore_generation = generation;
         world.fail_over(true);
-        assert_eq!(world.core.snapshot().is_unwritten(&agent("a"), &id), era == 0);
+        assert_eq!(world.core.snapshot().is_unwritten(&agent("a"), &id), generation == 0);
     }
     assert!(world.records.is_empty());
 }
