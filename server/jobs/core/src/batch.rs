@@ -1,4 +1,4 @@
-//! What a host needs to change several jobs as one, to keep what they were, and to take the change back.
+//! What the scheduler needs to change several jobs as one, to keep what they were, and to take the change back.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -19,7 +19,7 @@ pub type JobId = PathId;
 pub struct Snapshot {
     pub framework: Option<FrameworkId>,
     pub jobs: OrdMap<JobId, Arc<Job>>,
-    /// Whether no run starts, because the cluster only rehearses. Kept in memory only.
+    /// Whether no run starts, because the cluster is a read-only restore. Kept in memory only.
     pub is_held: bool,
 }
 

@@ -1,4 +1,4 @@
-//! The state machine. For each command its host calls [`Jobs::tick`], then whatever the command asks for, and then
+//! The state machine. For each command the scheduler calls [`Jobs::tick`], then whatever the command asks for, and then
 //! [`Jobs::settle`].
 //!
 //! **Invariants:**
@@ -12,7 +12,7 @@ mod requests;
 mod runs;
 mod statuses;
 mod subscription;
-mod waits;
+mod timeouts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,10 +24,10 @@ use runtime::{Deadlines, Part};
 
 pub use self::offers::Surroundings;
 pub use self::statuses::Update;
-use self::waits::Wait;
+use self::timeouts::Timeout;
 use crate::job::Ledger;
 use crate::records::Record;
-use crate::{Call, Context, Event, Job, JobId, Snapshot};
+use crate::{Context, Event, Job, JobId, Snapshot};
 
 /// The state machine of all jobs.
 #[derive(Debug)]
@@ -37,25 +37,30 @@ pub struct Jobs {
     last_wall: Timestamp,
     entropy: Entropy,
     /// The jobs that have changed since they were last settled.
-    touched: BTreeSet<JobId>,
+    changed: BTreeSet<JobId>,
     /// When each job is next due.
     calendar: Deadlines<JobId, Timestamp>,
     /// For each job, those that run after it.
     children: BTreeMap<JobId, BTreeSet<JobId>>,
     /// The deployments whose runs are kept, however old.
     awaited: BTreeSet<String>,
-    /// The jobs with a run that waits for an offer.
+    /// For each role, the jobs with a run that waits for an offer.
     turns: BTreeMap<Role, Turns>,
     subscription: subscription::Subscription,
 }
 
+/// What to check when a timer fires.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    Run(JobId, u64, Wait),
+    /// A time-out of the run with this number has expired.
+    Run(JobId, u64, Timeout),
     /// Only wakes the core, so that it reads the wall clock.
     Calendar,
+    /// The master has not reported the states of some tasks.
     Confirm,
+    /// The periodic reconciliation of all tasks is due.
     Reconcile,
+    /// Some killed tasks have not ended.
     Kills,
 }
 
@@ -72,7 +77,7 @@ impl Jobs {
             state: Snapshot::default(),
             last_wall: Timestamp::default(),
             entropy: Entropy::new(seed),
-            touched: BTreeSet::new(),
+            changed: BTreeSet::new(),
             calendar: Deadlines::default(),
             children: BTreeMap::new(),
             awaited: BTreeSet::new(),
@@ -81,13 +86,13 @@ impl Jobs {
         }
     }
 
-    /// Goes on from the records of the last leader.
+    /// Loads the records of the last leader.
     pub fn restore(&mut self, cx: &mut Context, stored: Snapshot) {
         (self.state, self.last_wall) = (stored, cx.wall);
         for (id, job) in self.state.jobs.clone() {
-            self.link(&job.definition);
-            self.plan(cx, &id);
-            job.runs.values().for_each(|run| self.watch(cx, &id, run));
+            self.add_dependencies(&job.definition);
+            self.schedule_next_run(cx, &id);
+            job.runs.values().for_each(|run| self.arm_timeouts(cx, &id, run));
         }
     }
 
@@ -96,53 +101,54 @@ impl Jobs {
         &self.state
     }
 
-    /// Lets no run start, or ends that. Schedules then make up for the time as they do after an outage.
+    /// Suspends or resumes the start of all runs. On resuming, schedules catch up as they do after an outage.
     pub fn set_held(&mut self, cx: &mut Context, is_held: bool) {
         self.state.is_held = is_held;
         for id in self.state.jobs.clone().keys() {
-            self.plan(cx, id);
+            self.schedule_next_run(cx, id);
             self.update_turn(id);
         }
         self.revive();
     }
 
-    /// Does what has become due.
+    /// Handles the timers that are due, and creates the runs that schedules ask for.
     pub fn tick(&mut self, cx: &mut Context) {
         let before = std::mem::replace(&mut self.last_wall, cx.wall);
         while let Some(timer) = cx.take_due_timer() {
             match timer {
-                Timer::Run(job, number, wait) => self.end_wait(cx, &job, number, wait),
+                Timer::Run(job, number, timeout) => self.timeout_expired(cx, &job, number, timeout),
                 Timer::Calendar => {}
-                Timer::Confirm => self.confirm_tasks(cx),
+                Timer::Confirm => self.subscription.confirm_tasks(cx),
                 Timer::Reconcile => self.reconcile_again(cx),
-                Timer::Kills => self.send_kills(cx),
+                Timer::Kills => self.subscription.repeat_kills(cx),
             }
         }
         self.make_due_runs(cx, before);
     }
 
-    /// Does what follows from the changes since the last call.
+    /// Advances the runs of the jobs that a command has changed, and asks for offers if they need any.
     pub fn settle(&mut self, cx: &mut Context) {
-        while let Some(job) = self.touched.first().cloned() {
-            self.tend(cx, &job);
-            self.touched.remove(&job);
+        while let Some(job) = self.changed.first().cloned() {
+            self.advance_runs(cx, &job);
+            self.changed.remove(&job);
             cx.emit(Event::Changed(job));
         }
-        self.ask_for_offers(cx);
-        self.watch_calendar(cx);
+        self.update_offer_demand(cx);
+        self.arm_calendar_timer(cx);
     }
 
     fn job(&self, id: &JobId) -> Option<Arc<Job>> {
         self.state.jobs.get(id).cloned()
     }
 
+    /// Changes a job in memory, and marks it for the next [`Self::settle`].
     fn change<T>(&mut self, id: &JobId, change: impl FnOnce(&mut Job) -> T) -> Option<T> {
-        self.touched.insert(id.clone());
+        self.changed.insert(id.clone());
         self.state.jobs.get_mut(id).map(|job| change(Arc::make_mut(job)))
     }
 
     /// Changes a job's ledger, and stores it.
-    fn book<T>(
+    fn update_ledger<T>(
         &mut self,
         cx: &mut Context,
         id: &JobId,
@@ -150,20 +156,8 @@ impl Jobs {
     ) -> Option<T> {
         let (result, ledger) =
             self.change(id, |job| (change(&mut job.ledger), job.ledger.clone()))?;
-        self.store(cx, &Record::Ledger(id.clone(), ledger));
+        cx.persist(Record::Ledger(id.clone(), ledger).put());
         Some(result)
-    }
-
-    fn store(&mut self, cx: &mut Context, record: &Record) {
-        cx.persist(record.put());
-    }
-
-    fn erase(&mut self, cx: &mut Context, record: &Record) {
-        cx.persist(record.delete());
-    }
-
-    fn call(&mut self, cx: &mut Context, call: Call) {
-        cx.emit(Event::Call(call));
     }
 }
 

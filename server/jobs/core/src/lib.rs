@@ -1,8 +1,8 @@
 //! The pure core of jobs: schedules, runs and their attempts.
 //!
-//! Jobs are a framework with a subscription of their own. Their core runs inside Marathon's and writes into the same log
-//! entries, because the two share ids, secrets and the network, and a deployment can wait for a run. It knows nothing of
-//! Marathon.
+//! Jobs are a framework with a subscription of their own. [`Jobs`] is nevertheless a [`runtime::Part`] of the same
+//! scheduler as the apps, because the two share ids, secrets and the network, and a deployment can wait for a run. Each
+//! command leaves its writes and events in a [`Context`]. It knows no other part.
 
 #![forbid(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]

@@ -131,7 +131,7 @@ impl Origin<'_> {
         task
     }
 
-    /// Named volumes and ties place their users themselves. Nothing else would lead to the other data of a machine.
+    /// Named volumes and host affinities place their users themselves. Nothing else would lead to the other data of a machine.
     fn constraints(self, rendered: &Value) -> Value {
         let all = self.spec.constraints().iter().zip(rendered.as_array().into_iter().flatten());
         let kept = all.filter(|(it, _)| !it.operator.counts()).map(|(_, json)| json.clone());
@@ -152,7 +152,7 @@ fn service(own: &Service, stays: bool, volumes: &[Value]) -> Service {
     Service {
         docker_defaults: own.docker_defaults,
         mounts,
-        // A single container of a service that is on several machines must not tie its paths to one.
+        // A single container of a service that is on several machines must not bind its paths to one.
         machine: Machine { stays, ..own.machine.clone() },
         network: own.network.without_names(),
         ..Service::default()

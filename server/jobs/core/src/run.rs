@@ -50,7 +50,7 @@ pub enum Trigger {
 /// How far a run has got.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
-    /// It would be skipped, but the run in its way may have ended while nobody was listening.
+    /// It would be skipped, but the run that overlaps it may have ended while there was no subscription.
     InDoubt,
     /// It waits for the earlier runs to end.
     Queued,
@@ -122,7 +122,7 @@ impl Run {
         self.end().map(|(outcome, _)| outcome)
     }
 
-    /// Why the last attempt has ended, if that is why the run has failed or rests.
+    /// Why the last attempt has ended, if that is why the run has failed or waits for a retry.
     pub fn cause(&self) -> Option<EndCause> {
         if self.outcome() == Some(Outcome::TimedOut) {
             return Some(EndCause::TimedOut);

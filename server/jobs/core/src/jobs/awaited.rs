@@ -1,4 +1,4 @@
-//! The runs that deployments wait for. A run names its deployment, so a new leader finds it and makes no second one.
+//! The runs that deployments wait for. A run names its deployment, so a new leader does not create a second one.
 
 use super::Jobs;
 use crate::{Context, Job, JobId, Outcome, Run, Trigger};
@@ -6,8 +6,8 @@ use crate::{Context, Job, JobId, Outcome, Run, Trigger};
 impl Job {
     /// The run that `deployment` has asked for.
     pub fn run_for(&self, deployment: &str) -> Option<&Run> {
-        let mut all = self.runs.values().rev().map(|it| &**it);
-        all.find(|it| matches!(&it.trigger, Trigger::Deployment(id) if id == deployment))
+        let mut newest_first = self.runs.values().rev().map(|run| &**run);
+        newest_first.find(|run| matches!(&run.trigger, Trigger::Deployment(id) if id == deployment))
     }
 }
 
@@ -19,14 +19,14 @@ impl Jobs {
 
     /// Runs a job for `deployment`, unless that has been done.
     pub fn run_for(&mut self, cx: &mut Context, deployment: &str, job: &JobId) {
-        let Some(present) = self.job(job).filter(|it| it.run_for(deployment).is_none()) else {
+        let Some(present) = self.job(job).filter(|known| known.run_for(deployment).is_none())
+        else {
             return;
         };
-        // Compose replaces a changed service although it runs. Otherwise one that hangs would hold up its own correction.
-        if present.definition.spec().service().is_some_and(|it| it.docker_defaults) {
-            let is_outdated = |it: &Run| it.end().is_none() && it.due_at < present.version();
-            for run in present.runs.values().filter(|it| is_outdated(it)) {
-                if self.is_abandoned(run) {
+        // Compose replaces a changed service even while it runs. Otherwise a run that hangs would block the fix for it.
+        if present.definition.spec().service().is_some_and(|service| service.docker_defaults) {
+            for run in present.active() {
+                if run.due_at < present.version() && self.is_abandoned(run) {
                     self.stop_run(cx, job, run, Outcome::Stopped);
                 }
             }
@@ -44,8 +44,11 @@ impl Jobs {
     ) {
         self.awaited.remove(deployment);
         for id in jobs {
-            let run = self.job(id).and_then(|it| it.run_for(deployment).cloned());
-            if let Some(run) = run.filter(|it| it.end().is_none() && it.live_attempt().is_none()) {
+            let run = self.job(id).and_then(|job| job.run_for(deployment).cloned());
+            if let Some(run) = run
+                && run.end().is_none()
+                && run.live_attempt().is_none()
+            {
                 self.end_run(cx, id, run, Outcome::Stopped);
             }
         }

@@ -19,7 +19,7 @@ impl Jobs {
         let before = self.job(&id);
         match request {
             Request::Put { definition, .. } => {
-                if !before.as_ref().is_some_and(|it| it.definition.is_same_as(&definition)) {
+                if !before.as_ref().is_some_and(|job| job.definition.is_same_as(&definition)) {
                     self.put(cx, &definition, before.as_deref());
                 }
             }
@@ -27,10 +27,10 @@ impl Jobs {
             Request::Run { user, arguments, .. } => {
                 self.start_run(cx, &id, Trigger::User { name: user, arguments });
             }
-            Request::Stop { run, .. } => {
-                let active = before.iter().flat_map(|it| it.active());
-                for it in active.filter(|it| run.is_none_or(|number| number == it.number)) {
-                    self.stop_run(cx, &id, it, Outcome::Stopped);
+            Request::Stop { run: only, .. } => {
+                let active = before.iter().flat_map(|job| job.active());
+                for run in active.filter(|run| only.is_none_or(|number| number == run.number)) {
+                    self.stop_run(cx, &id, run, Outcome::Stopped);
                 }
             }
             Request::MarkSucceeded { user, .. } => {
@@ -44,7 +44,7 @@ impl Jobs {
         self.job(&id).or(before).ok_or(Refusal::Unknown(id))
     }
 
-    /// Carries out a batch that the host has checked and committed, and has `receipt` written after it. The runs of a
+    /// Carries out a batch that the scheduler has checked and committed, and has `receipt` written after it. The runs of a
     /// removed job are stopped. Doing it again completes what a crash has interrupted.
     pub fn impose(&mut self, cx: &mut Context, batch: &Batch, receipt: RecordWrite) {
         for (id, definition) in batch {
@@ -58,26 +58,29 @@ impl Jobs {
 
     fn put(&mut self, cx: &mut Context, definition: &Arc<Definition>, old: Option<&Job>) {
         let id = definition.id();
-        // What was due during a pause is not made up for.
+        // A resumed schedule does not catch up on the runs of its pause.
         let cursor = |new: &Schedule| {
-            let kept =
-                old.and_then(|it| it.schedules_in_force().find(|(it, _)| it.has_times_of(new)));
-            let is_resumed = old.is_some_and(|it| it.definition.schedules.contains(new));
+            let mut in_force = old.into_iter().flat_map(Job::schedules_in_force);
+            let kept = in_force.find(|(schedule, _)| schedule.has_times_of(new));
+            let is_resumed = old.is_some_and(|job| job.definition.schedules.contains(new));
             let start = if is_resumed { cx.wall } else { new.beginning(cx.wall) };
             kept.map_or(start, |(_, cursor)| cursor)
         };
         let cursors = definition.schedules.iter().map(cursor).collect();
         let mut job = Job::new(Arc::clone(definition));
         if let Some(old) = old {
-            self.unlink(&old.definition);
+            self.remove_dependencies(&old.definition);
             (job.runs, job.ledger) = (old.runs.clone(), old.ledger.clone());
         }
         self.state.jobs.insert(id.clone(), Arc::new(job));
-        self.store(cx, &Record::of(definition));
-        self.book(cx, id, |it| (it.cursors, it.ready) = (cursors, &it.ready & &definition.after));
-        self.link(definition);
-        self.plan(cx, id);
-        self.want_offers(definition.spec().role());
+        cx.persist(Record::of(definition).put());
+        self.update_ledger(cx, id, |ledger| {
+            ledger.cursors = cursors;
+            ledger.ready.retain(|parent| definition.after.contains(parent));
+        });
+        self.add_dependencies(definition);
+        self.schedule_next_run(cx, id);
+        self.subscription.want_offers(definition.spec().role());
         if definition.is_one_off() {
             self.start_run(cx, id, Trigger::User { name: None, arguments: None });
         }
@@ -86,26 +89,28 @@ impl Jobs {
     pub(super) fn remove(&mut self, cx: &mut Context, id: &JobId) {
         let Some(job) = self.state.jobs.remove(id) else { return };
         for run in job.runs.values() {
-            run.live_attempt().iter().for_each(|it| self.kill(cx, &it.task, Some(&it.agent)));
-            self.unwatch(cx, id, run.number);
-            self.erase(cx, &Record::Run(id.clone(), Arc::clone(run)));
+            if let Some(attempt) = run.live_attempt() {
+                self.subscription.kill(cx, &attempt.task, Some(&attempt.agent));
+            }
+            self.disarm_timeouts(cx, id, run.number);
+            cx.persist(Record::Run(id.clone(), Arc::clone(run)).delete());
         }
-        self.erase(cx, &Record::Ledger(id.clone(), job.ledger.clone()));
-        self.erase(cx, &Record::of(&job.definition));
-        self.unlink(&job.definition);
-        if self.children.get(id).is_some_and(|it| it.is_empty()) {
+        cx.persist(Record::Ledger(id.clone(), job.ledger.clone()).delete());
+        cx.persist(Record::of(&job.definition).delete());
+        self.remove_dependencies(&job.definition);
+        if self.children.get(id).is_some_and(|children| children.is_empty()) {
             self.children.remove(id);
         }
-        self.plan(cx, id);
+        self.schedule_next_run(cx, id);
     }
 
-    pub(super) fn link(&mut self, child: &Definition) {
+    pub(super) fn add_dependencies(&mut self, child: &Definition) {
         for parent in &child.after {
             self.children.entry(parent.clone()).or_default().insert(child.id().clone());
         }
     }
 
-    fn unlink(&mut self, child: &Definition) {
+    fn remove_dependencies(&mut self, child: &Definition) {
         for parent in &child.after {
             self.children.entry(parent.clone()).or_default().remove(child.id());
         }

@@ -1,4 +1,4 @@
-//! Follows the tasks.
+//! Applies the status updates of tasks to their attempts and runs.
 
 use std::net::IpAddr;
 
@@ -26,35 +26,35 @@ pub struct Update {
 }
 
 impl Jobs {
-    /// Takes an update. The host acknowledges it once the resulting writes have been committed.
+    /// Takes an update. The scheduler acknowledges it once the resulting writes have been committed.
     pub fn updated(&mut self, cx: &mut Context, update: &Update) {
         let Update { task, state, .. } = update;
         let is_over = state.is_terminal() || *state == TaskState::Unknown;
         let is_unreachable = *state == TaskState::Unreachable;
-        self.subscription.heard_of(task, is_over || is_unreachable);
-        self.explain_end(cx, update);
+        self.subscription.task_updated(task, is_over || is_unreachable);
+        self.record_end_cause(cx, update);
         let Some((job, run, attempt)) =
-            self.state.attempt(task).filter(|(.., it)| it.end.is_none())
+            self.state.attempt(task).filter(|(.., attempt)| attempt.end.is_none())
         else {
             if !is_over && !is_unreachable {
-                self.kill(cx, task, update.agent.as_ref());
+                self.subscription.kill(cx, task, update.agent.as_ref());
             }
             return;
         };
         let (id, mut run, old) = (job.id().clone(), run.clone(), attempt.clone());
         // An agent keeps a task until its end has been acknowledged. So one that it does not know has never reached it.
-        let is_void = matches!(state, TaskState::Dropped | TaskState::Gone)
+        let was_never_delivered = matches!(state, TaskState::Dropped | TaskState::Gone)
             && !update.is_from_agent
             && !old.has_arrived;
-        if is_void {
-            return self.void_attempt(cx, &id, run);
+        if was_never_delivered {
+            return self.discard_attempt(cx, &id, run);
         }
         if is_over {
             return self.end_attempt(cx, &id, run, *state, (&update.message, update.cause.clone()));
         }
         if is_unreachable {
             // If the task has never arrived, the agent's return is not reported.
-            self.confirm(cx, &old);
+            self.subscription.confirm_later(cx, &old);
         }
         let new = Attempt {
             has_arrived: old.has_arrived
@@ -73,11 +73,11 @@ impl Jobs {
     }
 
     /// The master's answer to a reconciliation may overtake the agent's update, which alone says why the task has ended.
-    fn explain_end(&mut self, cx: &mut Context, update: &Update) {
+    fn record_end_cause(&mut self, cx: &mut Context, update: &Update) {
         let Some((job, run, _)) = self
             .state
             .attempt(&update.task)
-            .filter(|(.., it)| update.is_from_agent && it.end.is_some())
+            .filter(|(.., attempt)| update.is_from_agent && attempt.end.is_some())
         else {
             return;
         };
@@ -85,16 +85,17 @@ impl Jobs {
         let end = run
             .attempts
             .iter_mut()
-            .find(|it| it.task == update.task)
-            .and_then(|it| it.end.as_mut());
-        if let Some(end) = end.filter(|it| it.state == update.state.name()) {
+            .find(|attempt| attempt.task == update.task)
+            .and_then(|attempt| attempt.end.as_mut());
+        if let Some(end) = end.filter(|end| end.state == update.state.name()) {
             end.message = update.message.chars().take(MAX_MESSAGE_CHARS).collect();
             end.cause.clone_from(&update.cause);
             self.put_run(cx, &id, run);
         }
     }
 
-    fn void_attempt(&mut self, cx: &mut Context, id: &JobId, mut run: Run) {
+    /// Takes back a launch that has never reached its agent, so that it does not count as an attempt.
+    fn discard_attempt(&mut self, cx: &mut Context, id: &JobId, mut run: Run) {
         run.attempts.pop();
         run.started_at = run.started_at.filter(|_| !run.attempts.is_empty());
         // Without a start, the deadline has not begun.
@@ -107,6 +108,7 @@ impl Jobs {
         }
     }
 
+    /// Records the end of the current attempt, and then ends the run or schedules its retry.
     pub(super) fn end_attempt(
         &mut self,
         cx: &mut Context,

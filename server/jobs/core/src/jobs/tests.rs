@@ -17,7 +17,7 @@ use wire::jobs::State;
 
 use super::*;
 use crate::dialect::typed;
-use crate::{Defaults, Definition, Expected, Refusal, Request, render};
+use crate::{Call, Defaults, Definition, Expected, Refusal, Request, render};
 
 /// A core with its records and its calls. It begins at 2027-01-01T00:00:20Z.
 pub(crate) struct World {

@@ -164,7 +164,7 @@ fn a_service_keeps_its_zones_and_its_machine_but_not_its_names() {
         job["task"]["service"],
         json!({"machine": {"stays": true}, "mounts": mounts, "network": network})
     );
-    // The tie places it. The service may have let go of the host of its last instance.
+    // Its host affinity places it. The service may have let go of the host of its last instance.
     assert_eq!(job["task"]["constraints"], json!([]));
     assert!(parameters(&job).contains(&"hostname=rabbit".to_owned()));
 }

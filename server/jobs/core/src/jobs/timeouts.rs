@@ -1,4 +1,4 @@
-//! The time-outs of a run. A leader measures them by its monotonic clock, and only the next one needs the wall clock.
+//! The time-outs of a run. A leader measures them by its monotonic clock, and reads the wall clock only when it arms them.
 
 use model::TaskState;
 use model::cause::EndCause;
@@ -14,20 +14,20 @@ const ONE_OFF_START_SECONDS: u32 = 120;
 /// How long an ended one stays, so that its client can read why it has not started.
 const ONE_OFF_KEPT_SECONDS: u32 = 10;
 
-/// What a run can wait for.
+/// The kinds of time-out that a run can have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Wait {
+pub enum Timeout {
     StartingDeadline,
     Deadline,
     Retry,
     Agent,
     /// It is being stopped, but its agent is out of reach.
     Kill,
-    /// It was that of a one-off container, whose job goes with it.
+    /// The run of a one-off container has ended, and its job is to be removed.
     Removal,
 }
 
-impl Wait {
+impl Timeout {
     const ALL: [Self; 6] = [
         Self::StartingDeadline,
         Self::Deadline,
@@ -37,7 +37,8 @@ impl Wait {
         Self::Removal,
     ];
 
-    fn of(self, run: &Run, is_one_off: bool) -> Option<Period> {
+    /// The period of this time-out, if it applies to `run` in its current phase.
+    fn period(self, run: &Run, is_one_off: bool) -> Option<Period> {
         let lost_at = || run.live_attempt()?.unreachable_since;
         let (since, seconds) = match (self, run.phase, &run.trigger) {
             (Self::Removal, Phase::Ended(_, at), _) if is_one_off => (at, ONE_OFF_KEPT_SECONDS),
@@ -62,11 +63,11 @@ impl Wait {
 
 impl Jobs {
     /// Makes the timers of a run match its state.
-    pub(super) fn watch(&mut self, cx: &mut Context, job: &JobId, run: &Run) {
-        let is_one_off = self.job(job).is_some_and(|it| it.definition.is_one_off());
-        for wait in Wait::ALL {
-            let timer = Timer::Run(job.clone(), run.number, wait);
-            match wait.of(run, is_one_off) {
+    pub(super) fn arm_timeouts(&self, cx: &mut Context, job: &JobId, run: &Run) {
+        let is_one_off = self.job(job).is_some_and(|job| job.definition.is_one_off());
+        for timeout in Timeout::ALL {
+            let timer = Timer::Run(job.clone(), run.number, timeout);
+            match timeout.period(run, is_one_off) {
                 None => cx.timers.disarm(&timer),
                 Some(_) if cx.timers.contains(&timer) => {}
                 Some(period) => cx.timers.arm(cx.now + period.left(cx.wall), timer),
@@ -74,25 +75,32 @@ impl Jobs {
         }
     }
 
-    pub(super) fn unwatch(&mut self, cx: &mut Context, job: &JobId, number: u64) {
-        Wait::ALL
-            .into_iter()
-            .for_each(|wait| cx.timers.disarm(&Timer::Run(job.clone(), number, wait)));
+    pub(super) fn disarm_timeouts(&self, cx: &mut Context, job: &JobId, number: u64) {
+        for timeout in Timeout::ALL {
+            cx.timers.disarm(&Timer::Run(job.clone(), number, timeout));
+        }
     }
 
-    pub(super) fn end_wait(&mut self, cx: &mut Context, id: &JobId, number: u64, wait: Wait) {
-        let Some(run) = self.job(id).and_then(|it| Some(Run::clone(it.runs.get(&number)?))) else {
+    pub(super) fn timeout_expired(
+        &mut self,
+        cx: &mut Context,
+        id: &JobId,
+        number: u64,
+        timeout: Timeout,
+    ) {
+        let Some(run) = self.job(id).and_then(|job| Some(Run::clone(job.runs.get(&number)?)))
+        else {
             return;
         };
-        match wait {
-            Wait::StartingDeadline if run.phase == Phase::InDoubt => {
+        match timeout {
+            Timeout::StartingDeadline if run.phase == Phase::InDoubt => {
                 self.end_run(cx, id, run, Outcome::Skipped)
             }
-            Wait::StartingDeadline => self.end_run(cx, id, run, Outcome::Missed),
-            Wait::Deadline => self.stop_run(cx, id, &run, Outcome::TimedOut),
-            Wait::Removal => self.remove(cx, id),
-            Wait::Retry => self.put_run(cx, id, Run { phase: Phase::Waiting, ..run }),
-            Wait::Agent | Wait::Kill => {
+            Timeout::StartingDeadline => self.end_run(cx, id, run, Outcome::Missed),
+            Timeout::Deadline => self.stop_run(cx, id, &run, Outcome::TimedOut),
+            Timeout::Removal => self.remove(cx, id),
+            Timeout::Retry => self.put_run(cx, id, Run { phase: Phase::Waiting, ..run }),
+            Timeout::Agent | Timeout::Kill => {
                 let why = ("The agent cannot be reached", Some(EndCause::MachineLost));
                 self.end_attempt(cx, id, run, TaskState::Unreachable, why)
             }
