@@ -46,7 +46,7 @@ impl Affinity {
     }
 }
 
-/// An app or a job with the member `service`, as its host knows it.
+/// An app or a job with the member `service`, as the scheduler knows it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Neighbour {
     pub definition: Arc<VersionedRunSpec>,
@@ -91,23 +91,24 @@ pub(crate) fn meet(some: &BTreeSet<PathBuf>, others: &BTreeSet<PathBuf>) -> bool
 impl Inventory {
     /// Where `id` may run; `None` if anywhere.
     pub fn affinity_of(&self, id: &AppId) -> Option<&Affinity> {
-        self.affinities.get(id)
+        self.internal.affinities.get(id)
     }
 
     /// The host that `id` stays on.
     pub fn tied_host(&self, id: &AppId) -> Option<&str> {
-        self.affinities.get(id).filter(|it| matches!(it, Affinity::Paths(_)))?.host()
+        self.internal.affinities.get(id).filter(|it| matches!(it, Affinity::Paths(_)))?.host()
     }
 
     /// All services that stay on a host.
     pub fn tied(&self) -> impl Iterator<Item = (&AppId, &str)> {
-        self.affinities.keys().filter_map(|it| Some((it, self.tied_host(it)?)))
+        self.internal.affinities.keys().filter_map(|it| Some((it, self.tied_host(it)?)))
     }
 
     /// The volumes of other groups on the paths of `member`.
     pub(crate) fn foreign_volumes(&self, member: &Service) -> Vec<&Arc<HostVolume>> {
         let Some(group) = member.spec().id().parent() else { return Vec::new() };
-        let all = member.mounted.iter().flat_map(|it| self.host_volumes.foreign(&group, it));
+        let all =
+            member.mounted.iter().flat_map(|it| self.internal.host_volumes.foreign(&group, it));
         all.filter(|it| it.suits(member.spec())).collect()
     }
 

@@ -12,7 +12,7 @@ use wire::volumes::{Doubt, Protection, Reason};
 
 use crate::{HostFolder, Lifecycle, Owner, VolumeSet};
 
-/// The sets that have taken each other's place, by a move, a restore or a gift, are one line. The highest generation of a
+/// The sets that have taken each other's place, by a move, a restore or `volume give`, are one line. The highest generation of a
 /// line is the one to run on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lineage {
@@ -21,7 +21,7 @@ pub struct Lineage {
     pub generation: Stamp,
     /// The label of the set whose place this one has taken.
     pub replaces: Option<InstanceId>,
-    /// The names that this set has had. Restored masters tell a rename from a gift by them.
+    /// The names that this set has had. Restored masters tell a rename from `volume give` by them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub former_owners: BTreeSet<Owner>,
     /// The apps that have gone on with other data in its place. Restored masters would start them on this older one.

@@ -196,7 +196,7 @@ impl HostVolumes {
 impl Inventory {
     /// The volume with this name, if its folder is a path of a machine.
     pub fn host_volume(&self, name: &VolumePath) -> Option<&Arc<HostVolume>> {
-        self.host_volumes.get(name)
+        self.internal.host_volumes.get(name)
     }
 
     /// Whether the present volume of `owner` is such a one.
@@ -221,7 +221,7 @@ impl Inventory {
         let mounted = spec.stays().then(|| spec.machine_paths())?;
         let (id, written) = (spec.id(), spec.tying_paths());
         let present = self.affinity_of(id).and_then(|it| it.host());
-        let all = mounted.iter().flat_map(|it| self.host_volumes.candidates(spec, it));
+        let all = mounted.iter().flat_map(|it| self.internal.host_volumes.candidates(spec, it));
         all.min_by_key(|it| {
             let has_its_data = it.folder.holds_data() && written.iter().any(|path| it.covers(path));
             (!has_its_data, !it.folder.writers.contains(id), Some(&*it.host) != present, &it.name)
@@ -236,7 +236,7 @@ impl Inventory {
 
     /// The volumes of the Docker Engine to which the services within `group` have written, also before it was taken down.
     pub fn engine_ties(&self, group: &PathId) -> Vec<wire::content::Tie> {
-        let all = self.host_volumes.all().filter(|it| it.folder.is_of_engine());
+        let all = self.internal.host_volumes.all().filter(|it| it.folder.is_of_engine());
         let uses =
             all.flat_map(|volume| volume.folder.writers.iter().map(move |app| (app, volume)));
         let own = uses.filter(|(app, _)| app.is_within(group));
@@ -253,7 +253,7 @@ impl Inventory {
     pub(crate) fn check_host_paths(&self, spec: &RunSpec) -> Result<(), VolumeRefusal> {
         let Some(anchor) = self.anchor_of(spec).filter(|it| it.suits(spec)) else { return Ok(()) };
         let named = self.sets_named_in(spec).into_iter().map(|it| (it.owner.to_string(), &it.host));
-        let paths = self.host_volumes.used_by(spec, &anchor.host).into_iter();
+        let paths = self.internal.host_volumes.used_by(spec, &anchor.host).into_iter();
         let mut all = named.chain(paths.map(|it| (it.name.to_string(), &it.host)));
         let Some((name, host)) = all.find(|(_, host)| **host != anchor.host) else { return Ok(()) };
         let path = (format!("the path {}", anchor.folder.path.display()), anchor.host.to_string());

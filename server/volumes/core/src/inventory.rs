@@ -23,23 +23,12 @@ pub struct Inventory {
     pub protections: OrdMap<Owner, Protection>,
     /// What an app gets with its first volume.
     pub default_protection: Protection,
-    /// By instance. Kept in memory only.
-    pub attachments: OrdMap<InstanceId, Attachment>,
-    /// What the leader has seen of sets, by their labels. Kept in memory only.
-    pub observations: OrdMap<InstanceId, Observation>,
     /// The named volumes that a person wants made or grown, until that has happened.
     pub requested: OrdMap<VolumePath, NewVolume>,
-    /// The apps for which `volume:APP/NAME` means the named volume NAME.
-    pub(crate) aliases: OrdSet<AppId>,
-    /// From here on, all is kept in memory only.
+    /// What the leader has seen of sets, by their labels. This and the public fields below are kept in memory only.
+    pub observations: OrdMap<InstanceId, Observation>,
+    /// The apps and jobs that mount volumes.
     pub users: OrdMap<AppId, Arc<User>>,
-    /// For each app whose instances have volumes of their own, a user for each instance, by its number.
-    pub(crate) instance_users: OrdMap<AppId, OrdMap<u32, Arc<User>>>,
-    pub(crate) host_volumes: HostVolumes,
-    /// Of the services that cannot run on any machine.
-    pub(crate) affinities: OrdMap<AppId, Affinity>,
-    /// The users with a mount of each name, whichever app it names besides.
-    pub(crate) by_name: OrdMap<VolumePath, OrdSet<AppId>>,
     /// The apps whose upgrade waits for room beside their data: what the agent has, and why that will not do.
     pub cramped: OrdMap<AppId, (Arc<Offer>, Vec<RejectReason>)>,
     /// The latest export of each set, by its label.
@@ -50,10 +39,27 @@ pub struct Inventory {
     pub paused: OrdSet<VolumeId>,
     /// Why each of these agents cannot copy its volumes.
     pub obstacles: OrdMap<AgentId, String>,
+    pub(crate) internal: Internal,
+}
+
+/// What other crates read only through the methods of [`Inventory`]. Of this, only `aliases` is stored.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Internal {
+    /// By instance.
+    pub(crate) attachments: OrdMap<InstanceId, Attachment>,
+    /// The apps for which `volume:APP/NAME` means the named volume NAME.
+    pub(crate) aliases: OrdSet<AppId>,
+    /// For each app whose instances have volumes of their own, a user for each instance, by its number.
+    pub(crate) instance_users: OrdMap<AppId, OrdMap<u32, Arc<User>>>,
+    pub(crate) host_volumes: HostVolumes,
+    /// Of the services that are restricted to one machine.
+    pub(crate) affinities: OrdMap<AppId, Affinity>,
+    /// The users with a mount of each name, whichever app it names besides.
+    pub(crate) by_name: OrdMap<VolumePath, OrdSet<AppId>>,
     /// Whether the cluster has an off-site repository.
     pub(crate) has_offsite: bool,
-    /// Whether that may only be read.
-    pub(crate) is_rehearsal: bool,
+    /// Whether that may only be read, because the cluster from which this one was restored may still write to it.
+    pub(crate) is_offsite_read_only: bool,
 }
 
 /// A clone of a volume that a client wants to download.
@@ -83,9 +89,12 @@ impl Inventory {
             sets: select(&self.sets, |it| shows(it.place())),
             protections: select(&self.protections, |it| shows(it.place())),
             requested: select(&self.requested, |it| shows(it.group())),
-            by_name: select(&self.by_name, |it| shows(it.group())),
             users: select(&self.users, &shows),
-            instance_users: select(&self.instance_users, &shows),
+            internal: Internal {
+                by_name: select(&self.internal.by_name, |it| shows(it.group())),
+                instance_users: select(&self.internal.instance_users, &shows),
+                ..self.internal.clone()
+            },
             ..self.clone()
         }
     }
@@ -115,8 +124,9 @@ impl Inventory {
 
     /// The set of a named volume; or that in which the only instance of an app is, or to which it would come back.
     pub fn held_by(&self, owner: impl Into<Owner>) -> Option<&Arc<VolumeSet>> {
-        let is_wanted =
-            |it: &VolumeSet| self.attachments.get(&it.instance).is_some_and(|it| it.is_wanted);
+        let is_wanted = |it: &VolumeSet| {
+            self.internal.attachments.get(&it.instance).is_some_and(|it| it.is_wanted)
+        };
         let held = self.of(owner.into()).filter(|it| it.is_held());
         held.min_by_key(|it| {
             (Reverse(it.owner.path().map(|_| it.lineage.generation)), !is_wanted(it), it.order())
@@ -145,7 +155,7 @@ impl Inventory {
     /// The instance of a set, unless that has been stopped and has ended; or all users of a named volume as one.
     pub fn attachment(&self, set: &VolumeSet) -> Option<Attachment> {
         match set.owner {
-            Owner::App(_) => self.attachments.get(&set.instance).copied(),
+            Owner::App(_) => self.internal.attachments.get(&set.instance).copied(),
             Owner::Name(_) => self.attachment_of_users(set),
         }
     }
@@ -166,5 +176,13 @@ impl Inventory {
             }
             (Lifecycle::Deleting { .. }, _) => State::Deleting,
         }
+    }
+
+    pub(crate) fn set_of(&self, instance: &InstanceId) -> Option<Arc<VolumeSet>> {
+        self.of_instance(&model::identity::app_of(instance)?, instance).cloned()
+    }
+
+    pub(crate) fn has_task(&self, set: &VolumeSet) -> bool {
+        self.attachment(set).is_some_and(Attachment::has_task)
     }
 }

@@ -18,7 +18,7 @@ use self::places::{Data, Place};
 use self::sources::Sources;
 use crate::{Inventory, Owner, Rename, VolumeRefusal};
 
-/// What the host knows of the apps, their past and their folders.
+/// What the scheduler knows of the apps, their past and their folders.
 pub trait Apps {
     /// Whether `group` has no apps.
     fn is_vacant(&self, group: &PathId) -> bool;

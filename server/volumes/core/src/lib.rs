@@ -13,7 +13,7 @@
 //! | line | the sets that have taken each other's place; each has a higher *generation* than the one before |
 //!
 //! The core runs inside Marathon's and writes into the same log entries. It knows nothing of Marathon: it is told of
-//! definitions and attachments, and asks for what has to happen to instances with an [`Effect`].
+//! definitions and attachments, and asks for what has to happen to instances with an [`Event`].
 
 #![forbid(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]

@@ -15,7 +15,7 @@ use crate::{Inventory, Owner, Presence, Site, User, VolumeSet};
 /// The size of a new one, in MiB. Nobody has chosen it, so it follows what the volume uses.
 pub const FIRST_SIZE: u32 = 16;
 
-/// What the host knows of the instances of an app that has such volumes.
+/// What the scheduler knows of the instances of an app that has such volumes.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Replicas {
     pub tasks: Vec<Replica>,
@@ -167,13 +167,13 @@ impl Inventory {
 
     /// The users that stand for the instances of `app`.
     pub(crate) fn instances_of(&self, app: &AppId) -> impl Iterator<Item = &Arc<User>> + use<'_> {
-        self.instance_users.get(app).into_iter().flat_map(|it| it.values())
+        self.internal.instance_users.get(app).into_iter().flat_map(|it| it.values())
     }
 
     /// The instance that mounts `path` as its own.
     pub(crate) fn instance_user(&self, path: &VolumePath) -> Option<(&AppId, &Arc<User>)> {
         let (app, number, _) = path.instance()?;
-        let (app, users) = self.instance_users.get_key_value(&app)?;
+        let (app, users) = self.internal.instance_users.get_key_value(&app)?;
         Some((app, users.get(&number).filter(|it| it.mounts().any(|it| it.name == path.name()))?))
     }
 
@@ -227,7 +227,7 @@ impl Inventory {
     /// Where each instance of `app` but `except` has its volumes, or without any, its task.
     pub(crate) fn places_of_instances(&self, app: &AppId, except: u32) -> Vec<(&AgentId, Site)> {
         let mut homes = BTreeMap::from_iter(self.own_sets(app));
-        let users = self.instance_users.get(app);
+        let users = self.internal.instance_users.get(app);
         homes.retain(|number, _| {
             *number != except && users.is_some_and(|it| it.contains_key(number))
         });

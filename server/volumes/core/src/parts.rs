@@ -5,6 +5,7 @@ mod apps;
 mod ending_tasks;
 mod environment;
 mod offer_scan;
+mod pending;
 mod resync;
 mod set_index;
 
@@ -13,5 +14,6 @@ pub(crate) use self::apps::Apps;
 pub(crate) use self::ending_tasks::{EndingTasks, app_of_task};
 pub(crate) use self::environment::{Environment, Timer};
 pub(crate) use self::offer_scan::OfferScan;
+pub(crate) use self::pending::Pending;
 pub(crate) use self::resync::Resync;
 pub(crate) use self::set_index::SetIndex;

@@ -170,7 +170,8 @@ impl Inventory {
         after: &dyn Fn(&AppId) -> Option<&'a RunSpec>,
     ) -> Vec<&'b RunSpec> {
         let job = |id| Some(&self.users.get(id).filter(|it| it.is_job)?.definition.as_ref()?.spec);
-        self.by_name
+        self.internal
+            .by_name
             .get(path)
             .into_iter()
             .flatten()

@@ -7,6 +7,7 @@
 
 use std::sync::Arc;
 
+use matching::entropy::Entropy;
 use matching::offer::Offer;
 use matching::{Home, LocalVolume, disks};
 use model::{AgentId, Attributes, InstanceId, Kind, Quantity, Resources, Role, Scalar, Timestamp};
@@ -185,6 +186,11 @@ impl VolumeSet {
     pub fn order(&self) -> impl Ord + use<> {
         (std::cmp::Reverse(self.turn), !self.was_running, self.created_at)
     }
+}
+
+/// A new label for a set of `owner`, or the id of an instance for it.
+pub(crate) fn new_label(entropy: &mut Entropy, wall: Timestamp, owner: &Owner) -> InstanceId {
+    entropy.instance_id(owner.place(), wall)
 }
 
 /// Whether `offer` would have the disk for an instance of `spec` if the volumes of `kept` were deleted.

@@ -79,7 +79,7 @@ impl Inventory {
 
     /// Whether the volumes that `app` is said to have are named ones.
     pub fn is_alias(&self, app: &AppId) -> bool {
-        self.aliases.contains(app) && self.held_by(app).is_none()
+        self.internal.aliases.contains(app) && self.held_by(app).is_none()
     }
 
     /// What the mounts of `spec` name.
@@ -120,7 +120,9 @@ impl Inventory {
                 volumes.filter_map(|it| VolumePath::new(app.parent()?, &it.name).ok()).collect()
             }
         };
-        let ids = BTreeSet::from_iter(paths.iter().filter_map(|it| self.by_name.get(it)).flatten());
+        let ids = BTreeSet::from_iter(
+            paths.iter().filter_map(|it| self.internal.by_name.get(it)).flatten(),
+        );
         let users = ids.into_iter().filter_map(|it| self.users.get_key_value(it));
         users
             .filter(|(id, it)| it.mounts().any(|it| self.owner_of(id, it).as_ref() == Some(owner)))
@@ -228,7 +230,7 @@ impl Inventory {
 
     /// The named volumes that have no agent yet, with their sizes.
     pub fn unplaced(&self) -> impl Iterator<Item = (&VolumePath, u32)> {
-        let paths = BTreeSet::from_iter(self.requested.keys().chain(self.by_name.keys()));
+        let paths = BTreeSet::from_iter(self.requested.keys().chain(self.internal.by_name.keys()));
         paths
             .into_iter()
             .filter(|it| self.held_by(*it).is_none())
@@ -237,7 +239,7 @@ impl Inventory {
 
     /// Whether a task waits to start on `set`.
     pub(crate) fn is_awaited(&self, set: &VolumeSet) -> bool {
-        self.attachments.get(&set.instance).is_some_and(|it| it.waits_for_launch())
+        self.internal.attachments.get(&set.instance).is_some_and(|it| it.waits_for_launch())
             || (set.is_held() && self.users_of(&set.owner).iter().any(|(_, it)| it.waiting > 0))
     }
 

@@ -18,7 +18,9 @@ impl Inventory {
     /// Whether the snapshots of `owner` go off site.
     pub(crate) fn goes_offsite(&self, owner: &Owner) -> bool {
         let protection = self.protection_of(owner);
-        protection.offsite || ((self.has_offsite || self.is_rehearsal) && !protection.onsite_only)
+        protection.offsite
+            || ((self.internal.has_offsite || self.internal.is_offsite_read_only)
+                && !protection.onsite_only)
     }
 
     /// Why a set that has been used gets none of the automatic snapshots that it should.
@@ -116,7 +118,7 @@ impl Inventory {
 
     /// Whether a set gets no snapshots, since those would go off site or thin out the ones that are there.
     pub(crate) fn only_reads(&self, set: &VolumeSet) -> bool {
-        self.is_rehearsal
+        self.internal.is_offsite_read_only
             && (self.goes_offsite(&set.owner)
                 || set.copies.all_series().any(crate::copies::Series::is_offsite))
     }

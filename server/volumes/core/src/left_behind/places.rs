@@ -112,7 +112,7 @@ impl Finder<'_> {
         let Storage::Host(path) = &volume.storage else { return None };
         let path = machine_path(path)
             .filter(|it| volume.is_writable && spec.stays() && has_lasting_files(it))?;
-        Some(match self.volumes.host_volumes.with_files_of(spec, &path) {
+        Some(match self.volumes.internal.host_volumes.with_files_of(spec, &path) {
             Some(known) => Data::HostPath(known.name.clone()),
             None => Data::NewHostPath(spec.id().clone(), path),
         })

@@ -62,7 +62,8 @@ impl<'a> Sources<'a> {
         // Restored masters know such a path from its disk, without any definition that has had it.
         if let Data::NewHostPath(_, path) = &fresh.data
             && found.is_empty()
-            && let Some(written) = self.finder.volumes.host_volumes.ruled_out(fresh.spec, path)
+            && let Some(written) =
+                self.finder.volumes.internal.host_volumes.ruled_out(fresh.spec, path)
         {
             return vec![Place { data: Data::HostPath(written.name.clone()), ..fresh.clone() }];
         }

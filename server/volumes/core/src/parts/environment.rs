@@ -1,9 +1,13 @@
-//! What every step may read: the settings, randomness and the subscription.
+//! What the scheduler sets and handlers only read: the settings, the subscription, and the agents that get no new data.
 
-use matching::entropy::Entropy;
+use std::time::Duration;
+
+use matching::offer::Offer;
 use model::{AgentId, FrameworkId, InstanceId, Instant, VolumePath};
+use wire::volumes::Reason;
 
-use crate::Settings;
+use super::AgentRules;
+use crate::{Context, Lifecycle, Settings, VolumeSet};
 
 /// What to check when a timer fires. A stale timer has no effect.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,23 +26,52 @@ pub enum Timer {
     Inspection(AgentId),
     /// The resync may be over.
     Resync,
-    /// A named volume may make do with agents that it has declined.
+    /// A named volume may now accept agents that it has declined.
     Placing(VolumePath),
-    /// A service may make do with a machine on which not all of its co-location group fits.
+    /// A service may now accept a machine on which not all of its co-location group fits.
     Colocation,
 }
 
 #[derive(Debug)]
 pub(crate) struct Environment {
     pub(crate) settings: Settings,
-    pub(crate) entropy: Entropy,
+    pub(crate) agents: AgentRules,
     /// The framework's id, while it is subscribed.
     pub(crate) framework: Option<FrameworkId>,
     pub(crate) connected_at: Instant,
 }
 
 impl Environment {
-    pub(crate) fn new(settings: Settings, seed: u128) -> Self {
-        Self { settings, entropy: Entropy::new(seed), framework: None, connected_at: Instant::ZERO }
+    pub(crate) fn new(settings: Settings) -> Self {
+        Self {
+            settings,
+            agents: AgentRules::default(),
+            framework: None,
+            connected_at: Instant::ZERO,
+        }
+    }
+
+    /// The lifecycle of a set that is kept from now on.
+    pub(crate) fn kept(&self, cx: &Context, reason: Reason) -> Lifecycle {
+        Lifecycle::Kept {
+            reason,
+            since: cx.wall,
+            until: cx.wall_after(self.settings.keep_volumes_for),
+        }
+    }
+
+    /// A kept set whose time begins again.
+    pub(crate) fn with_renewed_expiry(&self, cx: &Context, set: &VolumeSet) -> VolumeSet {
+        let mut set = set.clone();
+        if let Lifecycle::Kept { until, .. } = &mut set.lifecycle {
+            *until = cx.wall_after(self.settings.keep_volumes_for.max(Duration::from_secs(1)));
+        }
+        set
+    }
+
+    /// Whether no new data may go to the agent of `offer`.
+    pub(crate) fn avoids(&self, cx: &Context, offer: &Offer) -> bool {
+        self.agents.is_vacated(&offer.agent)
+            || offer.is_avoided(self.settings.maintenance_lead, cx.wall)
     }
 }

@@ -8,15 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use model::content::messages::Slot;
 use model::{AppId, Role, TaskId, VolumePath};
 
+use crate::NewVolume;
 use crate::own::FIRST_SIZE;
-use crate::{Context, NewVolume, Volumes};
+use crate::volumes::handlers::OwnershipHandler;
 
-impl Volumes {
-    /// Gives each of `slots`, which come with their hosts, the number of an instance of `app`. The tasks of the app have the
-    /// numbers in `held`. Returns the number of each task that has a slot.
-    pub fn adopt_slots(
+impl OwnershipHandler<'_> {
+    /// See [`crate::Volumes::adopt_slots`].
+    pub(super) fn adopt_slots(
         &mut self,
-        cx: &mut Context,
         app: &AppId,
         role: &Role,
         mut slots: Vec<(&str, &Slot)>,
@@ -57,8 +56,7 @@ impl Volumes {
                 let Some(path) = VolumePath::of_instance(app, number, name) else { continue };
                 tracing::info!("a folder of {app} on {host} becomes the volume {path}");
                 let (host, adopts) = (Some(host.to_owned()), Some(uuid.clone()));
-                self.store_request(
-                    cx,
+                self.store().put_request(
                     &path,
                     Some(NewVolume { adopts, ..NewVolume::new(FIRST_SIZE, host, role.clone()) }),
                 );

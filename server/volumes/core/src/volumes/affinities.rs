@@ -18,10 +18,11 @@ use crate::affinity::{Service, meet};
 use crate::colocation::colocated;
 use crate::host_paths::{SIZE, has_lasting_files};
 use crate::parts::Timer;
-use crate::{Affinity, Context, Event, HostVolume, Neighbour, Owner, Site, User, Volumes};
+use crate::volumes::handlers::{UserHandler, View};
+use crate::{Affinity, Event, HostVolume, Neighbour, Owner, Site, User};
 
 /// How long a co-location group looks for a machine on which all of it fits.
-const ROOMY: Duration = Duration::from_secs(6);
+const FULL_FIT_TIMEOUT: Duration = Duration::from_secs(6);
 
 #[derive(Debug, Default)]
 pub(super) struct Affinities {
@@ -29,13 +30,11 @@ pub(super) struct Affinities {
     /// Their members are in the order of their ids.
     groups: BTreeMap<PathId, Arc<[Service]>>,
     /// For each service, the members of its group that use its namespaces.
-    guests: BTreeMap<AppId, BTreeSet<AppId>>,
+    namespace_users: BTreeMap<AppId, BTreeSet<AppId>>,
     /// Since when each undecided writer has been looking for a machine.
     searches: BTreeMap<AppId, Instant>,
     /// The volumes that each service uses through its paths.
     host_paths: BTreeMap<AppId, Vec<Mount>>,
-    /// The groups in which such a volume has changed.
-    due: BTreeSet<PathId>,
 }
 
 impl Affinities {
@@ -47,43 +46,22 @@ impl Affinities {
         self.host_paths.get(id).cloned().unwrap_or_default()
     }
 
-    pub(super) fn touch(&mut self, group: &PathId) {
-        self.due.insert(group.clone());
+    pub(super) fn has_group(&self, group: &PathId) -> bool {
+        self.groups.contains_key(group)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.groups.is_empty()
+    }
+
+    pub(super) fn namespace_users_of(&self, id: &AppId) -> Vec<AppId> {
+        self.namespace_users.get(id).into_iter().flatten().cloned().collect()
     }
 }
 
-impl Volumes {
-    /// Whether the services of `group` were of any interest at the last [`Self::note_group`].
-    pub fn follows_group(&self, group: &PathId) -> bool {
-        self.affinities.groups.contains_key(group)
-    }
-
-    /// Whether those of any group are.
-    pub fn follows_any_group(&self) -> bool {
-        !self.affinities.groups.is_empty()
-    }
-
-    /// Whether the last [`Self::note_group`] has had the service `id` as it is now, or has rightly lacked it.
-    pub fn is_noted(&self, id: &AppId, now: Option<&Neighbour>) -> bool {
-        let Some(members) = id.parent().and_then(|group| self.affinities.groups.get(&group)) else {
-            return false;
-        };
-        let noted = members
-            .binary_search_by(|member| member.spec().id().cmp(id))
-            .ok()
-            .map(|at| &members[at]);
-        noted.map(|member| &member.known) == now
-            && noted
-                .is_none_or(|member| member.volume == self.inventory.site_of_volumes(member.spec()))
-    }
-
-    /// The services that use the namespaces of `id`.
-    pub fn guests_of(&self, id: &AppId) -> Vec<AppId> {
-        self.affinities.guests.get(id).into_iter().flatten().cloned().collect()
-    }
-
-    /// These are all services of `group` now.
-    pub fn note_group(&mut self, cx: &mut Context, group: &PathId, mut neighbours: Vec<Neighbour>) {
+impl UserHandler<'_> {
+    /// See [`crate::Volumes::note_group`].
+    pub(super) fn note_group(&mut self, group: &PathId, mut neighbours: Vec<Neighbour>) {
         neighbours.sort_by(|a, b| a.definition.spec.id().cmp(b.definition.spec.id()));
         let mut new = self.inventory.services(neighbours);
         if new.iter().all(|it| it.mounted.is_empty() && it.namespace == *it.spec().id()) {
@@ -95,15 +73,19 @@ impl Volumes {
         }
         let present = BTreeSet::from_iter(new.iter().map(|it| it.spec().id()));
         for gone in old.iter().map(|it| it.spec().id()).filter(|it| !present.contains(it)) {
-            self.set_affinity(cx, gone, None, false);
-            self.set_host_paths(cx, gone, Vec::new());
+            self.set_affinity(gone, None, false);
+            self.set_host_paths(gone, Vec::new());
         }
-        for host in old.iter().filter_map(|member| member.spec().guest_of()) {
-            self.affinities.guests.remove(&host);
+        for provider in old.iter().filter_map(|member| member.spec().guest_of()) {
+            self.affinities.namespace_users.remove(&provider);
         }
         for spec in new.iter().map(Service::spec) {
-            if let Some(host) = spec.guest_of() {
-                self.affinities.guests.entry(host).or_default().insert(spec.id().clone());
+            if let Some(provider) = spec.guest_of() {
+                self.affinities
+                    .namespace_users
+                    .entry(provider)
+                    .or_default()
+                    .insert(spec.id().clone());
             }
         }
         let has_other_paths =
@@ -113,22 +95,21 @@ impl Volumes {
         } else {
             self.affinities.groups.insert(group.clone(), new.into());
         }
-        self.review_group(cx, group);
+        self.review_group(group);
         if has_other_paths {
-            self.review_readers(cx);
+            self.review_readers();
         }
     }
 
-    /// Finds machines among `offers` for those of `waiting` that need one. `usable` are all machines that take tasks.
-    pub fn place_waiting(
+    /// See [`crate::Volumes::place_waiting`].
+    pub(super) fn place_waiting(
         &mut self,
-        cx: &mut Context,
         mut waiting: Vec<AppId>,
         offers: &[Offer],
         usable: &dyn Fn() -> Vec<Site>,
     ) {
         // The agents may be about to report the volumes of these paths.
-        if self.is_resyncing() {
+        if self.resync.is_under_way() {
             return;
         }
         // An upgrade keeps its old instances until a new volume has been made.
@@ -142,9 +123,9 @@ impl Volumes {
         }
         let usable = if by_group.is_empty() { Vec::new() } else { usable() };
         for (group, waiting) in by_group {
-            self.refresh_group(cx, &group);
-            while self.place_next(cx, &group, &waiting, offers, &usable) {
-                self.review_group(cx, &group);
+            self.refresh_group(&group);
+            while self.place_next(&group, &waiting, offers, &usable) {
+                self.review_group(&group);
             }
         }
     }
@@ -156,7 +137,6 @@ impl Volumes {
     /// Finds a machine for one writer of each set of `group` in which a service waits. Returns whether it has found any.
     fn place_next(
         &mut self,
-        cx: &mut Context,
         group: &PathId,
         waiting: &BTreeSet<AppId>,
         offers: &[Offer],
@@ -171,112 +151,75 @@ impl Volumes {
                 .filter(|member| !member.written.is_empty())
                 .min_by_key(|member| !waits(member));
             if let Some(&writer) = writer.filter(|_| undecided().any(|member| waits(member)))
-                && let Some(site) = self.choose_site(cx, writer, &together, offers, usable)
+                && let Some(site) = self.choose_site(writer, &together, offers, usable)
             {
-                has_chosen |= self.claim_paths(cx, writer, &site);
+                has_chosen |= self.ownership().claim_paths(writer, &site);
             }
         }
         has_chosen
     }
 
-    /// The affinity that all users of `owner` and of its linked volumes leave to a new volume.
-    pub(super) fn affinity_of_volume(&self, owner: &Owner) -> Option<Affinity> {
-        if self.affinities.groups.is_empty() {
-            return None;
-        }
-        let linked = self.inventory.linked(owner);
-        let users = linked.iter().flat_map(|it| self.inventory.users_of(it));
-        let affinities = users.filter_map(|(id, _)| {
-            let running = || self.mates_of(id).find_map(|it| it.known.seat.as_ref());
-            let beside = || running().map(|(site, _)| Affinity::Beside(Arc::clone(&site.host)));
-            self.inventory.affinity_of(id).cloned().or_else(beside)
-        });
-        affinities.min_by_key(|it| (!matches!(it, Affinity::Paths(_)), it.host().is_some()))
-    }
-
-    /// Whether the volumes of `user` may go to `host`. Those of one network namespace follow the first that has left.
-    pub(super) fn may_follow(&self, user: &AppId, host: &str) -> bool {
-        if let Some(tied) = self.inventory.tied_host(user) {
-            return tied == host;
-        }
-        let own = self.inventory.data_of(user);
-        let others = self.mates_of(user).flat_map(|it| self.inventory.sets_named_in(it.spec()));
-        let mut ahead = others.filter_map(|set| {
-            let target = set.copies.transfer.as_ref().and_then(|it| it.target.as_ref());
-            let is_apart = own.iter().all(|it| it.host != set.host) && !self.inventory.is_lost(set);
-            target.map(|(_, host)| host).or(is_apart.then_some(&set.host))
-        });
-        ahead.next().is_none_or(|it| &**it == host)
-    }
-
-    /// The others with the network namespace of `id`.
-    fn mates_of<'a>(&'a self, id: &'a AppId) -> impl Iterator<Item = &'a Service> {
-        let group =
-            id.parent().and_then(|it| self.affinities.groups.get(&it)).map_or(&[][..], |it| &**it);
-        let own = group.iter().find(|it| it.spec().id() == id).map(|it| &it.namespace);
-        group.iter().filter(move |it| Some(&it.namespace) == own && it.spec().id() != id)
-    }
-
     /// Reviews the groups whose volumes have changed. Returns whether there were any.
-    pub(super) fn review_due_groups(&mut self, cx: &mut Context) -> bool {
-        let due = std::mem::take(&mut self.affinities.due);
+    pub(super) fn review_due_groups(&mut self) -> bool {
+        let due = std::mem::take(&mut self.pending.groups);
         for group in &due {
-            self.refresh_group(cx, group);
-            self.review_group(cx, group);
+            self.refresh_group(group);
+            self.review_group(group);
         }
         if !due.is_empty() {
-            self.review_readers(cx);
+            self.review_readers();
         }
         !due.is_empty()
     }
 
     /// The volumes of its members may have been made or moved since it was noted.
-    fn refresh_group(&mut self, cx: &mut Context, group: &PathId) {
+    fn refresh_group(&mut self, group: &PathId) {
         let members = self.affinities.groups.get(group).into_iter().flat_map(|it| it.iter());
         let neighbours = members.map(|it| it.known.clone()).collect();
-        self.note_group(cx, group, neighbours);
+        self.note_group(group, neighbours);
     }
 
     /// Requests the volumes that need no offer, and gives each member its machine.
-    fn review_group(&mut self, cx: &mut Context, group: &PathId) {
+    fn review_group(&mut self, group: &PathId) {
         let members = self.affinities.members(group);
         for together in colocated(&members) {
             let writers = || together.iter().filter(|it| !it.written.is_empty());
-            writers().for_each(|it| self.inherit_paths(cx, it));
+            writers().for_each(|it| self.ownership().inherit_paths(it));
             // What one writer gets can decide for an earlier one.
             for writer in writers().chain(writers()) {
-                if let Some(site) = self.evident_site(writer, &together) {
-                    self.claim_paths(cx, writer, &site);
+                if let Some(site) = self.implied_site(writer, &together) {
+                    self.ownership().claim_paths(writer, &site);
                 }
             }
             for member in &together {
                 let (spec, affinity) = (member.spec(), self.affinity_in(member, &together));
                 let host = affinity.as_ref().and_then(Affinity::host);
-                let used =
-                    host.into_iter().flat_map(|it| self.inventory.host_volumes.used_by(spec, it));
+                let used = host
+                    .into_iter()
+                    .flat_map(|it| self.inventory.internal.host_volumes.used_by(spec, it));
                 let mounts = used.map(|it| Mount {
                     name: it.name.name().to_owned(),
                     app: None,
                     demand: None,
                     tree: None,
                 });
-                self.set_host_paths(cx, spec.id(), mounts.collect());
-                self.set_affinity(cx, spec.id(), affinity, !member.known.is_job);
+                self.set_host_paths(spec.id(), mounts.collect());
+                self.set_affinity(spec.id(), affinity, !member.known.is_job);
             }
         }
     }
 
     /// Reviews the groups that may read the paths of others.
-    fn review_readers(&mut self, cx: &mut Context) {
+    fn review_readers(&mut self) {
         let reads = |it: &Service| it.written.is_empty() && !it.mounted.is_empty();
         let groups = self.affinities.groups.iter().filter(|(_, all)| all.iter().any(reads));
         for group in Vec::from_iter(groups.map(|(it, _)| it.clone())) {
-            self.review_group(cx, &group);
+            self.review_group(&group);
         }
     }
 
     /// Where `writer` belongs, as far as the volumes and the instances of its co-location group say so.
-    fn evident_site(&self, writer: &Service, together: &[&Service]) -> Option<Site> {
+    fn implied_site(&self, writer: &Service, together: &[&Service]) -> Option<Site> {
         let spec = writer.spec();
         if let Some(anchor) = self.inventory.anchor_of(spec) {
             return Some(anchor.site());
@@ -294,42 +237,41 @@ impl Volumes {
     }
 
     fn affinity_in(&self, member: &Service, together: &[&Service]) -> Option<Affinity> {
-        let tied = |volume: &Arc<HostVolume>| Affinity::Paths(Arc::clone(&volume.host));
-        let own = self.inventory.anchor_of(member.spec()).map(tied);
+        let to_affinity = |volume: &Arc<HostVolume>| Affinity::Paths(Arc::clone(&volume.host));
+        let own = self.inventory.anchor_of(member.spec()).map(to_affinity);
         if own.is_some() || !member.written.is_empty() {
             return own.or(Some(Affinity::Undecided));
         } else if member.spec().is_on_every_agent() {
             return None;
         }
-        let mates = || together.iter().filter(|it| it.namespace == member.namespace);
-        let is_followed = |writer: &&&Service| mates().any(|it| it.follows(writer));
-        let leaders = || mates().chain(together.iter().filter(is_followed));
+        let peers = || together.iter().filter(|it| it.namespace == member.namespace);
+        let is_followed = |writer: &&&Service| peers().any(|it| it.follows(writer));
+        let leaders = || peers().chain(together.iter().filter(is_followed));
         let is_live = |app: &AppId| {
-            let group = app.parent().and_then(|it| self.affinities.groups.get(&it));
-            group.is_some_and(|it| {
-                it.iter().any(|it| it.spec().id() == app && !it.written.is_empty())
-            })
+            let members = app.parent().and_then(|group| self.affinities.groups.get(&group));
+            let is_writer =
+                |service: &Service| service.spec().id() == app && !service.written.is_empty();
+            members.is_some_and(|members| members.iter().any(is_writer))
         };
-        let foreign = mates().flat_map(|it| self.inventory.foreign_volumes(it));
+        let foreign = peers().flat_map(|it| self.inventory.foreign_volumes(it));
         let foreign = foreign.filter(|it| it.folder.writers.iter().any(is_live));
         let mut anchors =
             leaders().filter_map(|it| self.inventory.anchor_of(it.spec())).chain(foreign);
         // None of these is on a path that it shares within its group, so its named volumes count for more.
-        let volume = mates().find_map(|it| it.volume.as_ref());
+        let volume = peers().find_map(|it| it.volume.as_ref());
         let is_possible = |it: &&Arc<HostVolume>| {
             it.suits(member.spec()) && volume.is_none_or(|own| own.host == it.host)
         };
         let is_open =
             |it: &&Service| !it.written.is_empty() && self.inventory.anchor_of(it.spec()).is_none();
         let beside = volume.filter(|_| member.volume.is_none());
-        (anchors.find(is_possible).map(tied))
+        (anchors.find(is_possible).map(to_affinity))
             .or_else(|| (volume.is_none() && leaders().any(is_open)).then_some(Affinity::Undecided))
             .or_else(|| beside.map(|it| Affinity::Beside(Arc::clone(&it.host))))
     }
 
     fn choose_site(
         &mut self,
-        cx: &mut Context,
         writer: &Service,
         together: &[&Service],
         offers: &[Offer],
@@ -339,8 +281,9 @@ impl Volumes {
             host: Arc::clone(&it.host),
             attributes: Arc::clone(&it.attributes),
         });
-        let mut open =
-            Vec::from_iter(offers.iter().filter(|it| !self.avoids(cx, it) && site(it).suits(spec)));
+        let mut open = Vec::from_iter(
+            offers.iter().filter(|it| !self.env.avoids(self.cx, it) && site(it).suits(spec)),
+        );
         let volumes = [&writer].into_iter().chain(together).filter_map(|it| it.volume.clone());
         let foreign = together.iter().flat_map(|it| self.inventory.foreign_volumes(it));
         let foreign = foreign.filter(|it| usable.iter().any(|own| own.host == it.host));
@@ -351,7 +294,7 @@ impl Volumes {
         if let Some(anchor) = anchor {
             return open.into_iter().find(|it| it.host == anchor.host).map(site);
         }
-        // Whoever has put contradicting constraints on two services means each to have a folder of its own.
+        // Two services with contradicting constraints cannot share a machine, so each gets a folder of its own.
         let mut fitting = vec![writer];
         for &other in together.iter().filter(|it| it.spec().id() != spec.id()) {
             let mut own = usable.iter().filter(|it| it.suits(other.spec())).peekable();
@@ -361,14 +304,14 @@ impl Volumes {
         }
         open.retain(|offer| fitting.iter().all(|it| site(offer).suits(it.spec())));
         open.sort_by_cached_key(|it| std::cmp::Reverse(it.resources.unreserved().mem()));
-        let since = *self.affinities.searches.entry(spec.id().clone()).or_insert(cx.now);
-        if let Some(roomy) = open.iter().copied().find(|it| self.holds(&fitting, it)) {
-            return Some(site(roomy));
-        } else if cx.now < since + ROOMY {
-            cx.timers.arm(since + ROOMY, Timer::Colocation);
+        let since = *self.affinities.searches.entry(spec.id().clone()).or_insert(self.cx.now);
+        if let Some(offer) = open.iter().copied().find(|it| self.fits_offer(&fitting, it)) {
+            return Some(site(offer));
+        } else if self.cx.now < since + FULL_FIT_TIMEOUT {
+            self.cx.timers.arm(since + FULL_FIT_TIMEOUT, Timer::Colocation);
             return None;
         }
-        open.into_iter().find(|it| self.holds(&[writer], it)).map(site)
+        open.into_iter().find(|it| self.fits_offer(&[writer], it)).map(site)
     }
 
     /// The machines on which `writer` has had data in other places. Its owner has put the files into its new path there, if anywhere.
@@ -377,22 +320,22 @@ impl Volumes {
         let has_data = |spec: &RunSpec| {
             spec.has_mounts() || spec.tying_paths().iter().any(|it| has_lasting_files(it))
         };
-        let seat = writer.known.seat.iter().filter(move |(_, running)| {
+        let placed = writer.known.seat.iter().filter(move |(_, running)| {
             has_data(&running.spec) && running.spec.tying_paths() != writer.written
         });
         let own = id
             .parent()
-            .map(|group| self.inventory.host_volumes.overlapping(&group, Path::new("/")));
+            .map(|group| self.inventory.internal.host_volumes.overlapping(&group, Path::new("/")));
         let written = own
             .into_iter()
             .flatten()
             .filter(move |it| it.folder.must_exist() && it.folder.writers.contains(id));
-        seat.map(|(site, _)| site.clone()).chain(written.map(|it| it.site()))
+        placed.map(|(site, _)| site.clone()).chain(written.map(|it| it.site()))
     }
 
     /// Whether the instances of `members`, and the volumes that they have yet to get, fit into `offer`.
-    fn holds(&mut self, members: &[&Service], offer: &Offer) -> bool {
-        if members.iter().any(|it| self.agents.withholds(it.spec().id(), &offer.agent)) {
+    fn fits_offer(&mut self, members: &[&Service], offer: &Offer) -> bool {
+        if members.iter().any(|it| self.env.agents.withholds(it.spec().id(), &offer.agent)) {
             return false;
         }
         let owners =
@@ -402,12 +345,12 @@ impl Volumes {
         let demands = owners.iter().filter_map(|it| self.inventory.demand(it.path()?));
         let demands = demands.chain(std::iter::repeat_n(of_path, paths.len()));
         let Ok(mut left) = without_disks(offer, &Vec::from_iter(demands)) else { return false };
-        for Service { known: Neighbour { definition, is_job, seat }, .. } in members {
-            let is_there = seat.as_ref().is_some_and(|(it, _)| it.host == offer.host);
+        for Service { known: Neighbour { definition, is_job, seat: placed }, .. } in members {
+            let is_there = placed.as_ref().is_some_and(|(site, _)| site.host == offer.host);
             let count = if *is_job { 1 } else { definition.spec.instances() };
             for _ in u32::from(is_there)..count {
                 let alone = Spread::new(definition);
-                match matching::place(definition, offer, &left, &alone, &mut self.env.entropy) {
+                match matching::place(definition, offer, &left, &alone, self.entropy) {
                     Ok(placement) => left = placement.left,
                     Err(_) => return false,
                 }
@@ -416,7 +359,7 @@ impl Volumes {
         true
     }
 
-    fn set_host_paths(&mut self, cx: &mut Context, id: &AppId, host_paths: Vec<Mount>) {
+    fn set_host_paths(&mut self, id: &AppId, host_paths: Vec<Mount>) {
         if host_paths.is_empty() {
             self.affinities.host_paths.remove(id);
         } else {
@@ -424,26 +367,75 @@ impl Volumes {
         }
         let known = self.inventory.users.get(id).filter(|it| it.host_paths != host_paths);
         if let Some(old) = known.cloned() {
-            self.change_user(cx, id, &old, User { host_paths, ..User::clone(&old) });
+            self.change_user(id, &old, User { host_paths, ..User::clone(&old) });
         }
     }
 
-    fn set_affinity(
-        &mut self,
-        cx: &mut Context,
-        id: &AppId,
-        affinity: Option<Affinity>,
-        is_app: bool,
-    ) {
+    fn set_affinity(&mut self, id: &AppId, affinity: Option<Affinity>, is_app: bool) {
         if self.inventory.affinity_of(id) == affinity.as_ref() {
             return;
         }
         match affinity {
-            Some(affinity) => self.inventory.affinities.insert(id.clone(), affinity),
-            None => self.inventory.affinities.remove(id),
+            Some(affinity) => self.inventory.internal.affinities.insert(id.clone(), affinity),
+            None => self.inventory.internal.affinities.remove(id),
         };
         self.affinities.searches.remove(id);
-        cx.want_offers();
-        cx.emit_all(is_app.then(|| Event::Changed(id.clone())));
+        self.cx.want_offers();
+        self.cx.emit_all(is_app.then(|| Event::Changed(id.clone())));
+    }
+}
+
+impl View<'_> {
+    /// See [`crate::Volumes::is_noted`].
+    pub(super) fn is_noted(&self, id: &AppId, now: Option<&Neighbour>) -> bool {
+        let Some(members) = id.parent().and_then(|group| self.affinities.groups.get(&group)) else {
+            return false;
+        };
+        let noted = members
+            .binary_search_by(|member| member.spec().id().cmp(id))
+            .ok()
+            .map(|at| &members[at]);
+        noted.map(|member| &member.known) == now
+            && noted
+                .is_none_or(|member| member.volume == self.inventory.site_of_volumes(member.spec()))
+    }
+
+    /// The affinity that all users of `owner` and of its linked volumes leave to a new volume.
+    pub(super) fn affinity_of_volume(&self, owner: &Owner) -> Option<Affinity> {
+        if self.affinities.is_empty() {
+            return None;
+        }
+        let linked = self.inventory.linked(owner);
+        let users = linked.iter().flat_map(|it| self.inventory.users_of(it));
+        let affinities = users.filter_map(|(id, _)| {
+            let running = || self.namespace_peers(id).find_map(|it| it.known.seat.as_ref());
+            let beside = || running().map(|(site, _)| Affinity::Beside(Arc::clone(&site.host)));
+            self.inventory.affinity_of(id).cloned().or_else(beside)
+        });
+        affinities.min_by_key(|it| (!matches!(it, Affinity::Paths(_)), it.host().is_some()))
+    }
+
+    /// Whether the volumes of `user` may go to `host`. Those of one network namespace follow the first that has left.
+    pub(super) fn may_follow(&self, user: &AppId, host: &str) -> bool {
+        if let Some(required) = self.inventory.tied_host(user) {
+            return required == host;
+        }
+        let own = self.inventory.data_of(user);
+        let others =
+            self.namespace_peers(user).flat_map(|it| self.inventory.sets_named_in(it.spec()));
+        let mut ahead = others.filter_map(|set| {
+            let target = set.copies.transfer.as_ref().and_then(|it| it.target.as_ref());
+            let is_apart = own.iter().all(|it| it.host != set.host) && !self.inventory.is_lost(set);
+            target.map(|(_, host)| host).or(is_apart.then_some(&set.host))
+        });
+        ahead.next().is_none_or(|it| &**it == host)
+    }
+
+    /// The others with the network namespace of `id`.
+    fn namespace_peers<'a>(&'a self, id: &'a AppId) -> impl Iterator<Item = &'a Service> {
+        let group =
+            id.parent().and_then(|it| self.affinities.groups.get(&it)).map_or(&[][..], |it| &**it);
+        let own = group.iter().find(|it| it.spec().id() == id).map(|it| &it.namespace);
+        group.iter().filter(move |it| Some(&it.namespace) == own && it.spec().id() != id)
     }
 }

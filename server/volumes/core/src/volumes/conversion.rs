@@ -10,35 +10,26 @@ use model::{AppId, InstanceId, VolumePath};
 use wire::volumes::Reason;
 
 use crate::copies::{Copies, Series};
-use crate::records::{self, Path};
-use crate::set::PART;
-use crate::{Context, Disk, Event, Owner, VolumeSet, Volumes};
+use crate::records::Path;
+use crate::set::{PART, new_label};
+use crate::volumes::handlers::OwnershipHandler;
+use crate::{Disk, Event, Owner, VolumeSet};
 
-impl Volumes {
-    pub(super) fn announce_convertible(&mut self, cx: &mut Context) {
-        let apps = self.apps.ids().filter(|it| self.is_convertible(it)).cloned();
-        cx.emit_all(Vec::from_iter(apps.map(Event::Changed)));
-    }
-
-    pub(super) fn is_convertible(&self, app: &AppId) -> bool {
-        self.apps.get(app).is_some_and(|it| it.spec.with_named_volumes().is_some())
-    }
-
-    pub(super) fn store_alias(&mut self, cx: &mut Context, app: &AppId) {
-        if self.inventory.aliases.insert(app.clone()).is_none() {
-            cx.persist(records::put_alias(app));
-        }
+impl OwnershipHandler<'_> {
+    pub(super) fn announce_convertible(&mut self) {
+        let apps = self.apps.ids().filter(|it| self.view().is_convertible(it)).cloned();
+        self.cx.emit_all(Vec::from_iter(apps.map(Event::Changed)));
     }
 
     /// Gives the volumes of `app` names, if it is from a compose file and nothing is in the way.
-    pub(super) fn convert(&mut self, cx: &mut Context, app: &AppId) {
+    pub(super) fn convert(&mut self, app: &AppId) {
         let Some(definition) = self.apps.get(app).filter(|it| it.spec.is_resident()) else {
             return;
         };
         if definition.spec.with_named_volumes().is_none() {
             // Another kind of app may have got the id of one that was converted.
-            if self.inventory.aliases.remove(app).is_some() {
-                cx.persist(Path::Alias(app.clone()).delete());
+            if self.inventory.internal.aliases.remove(app).is_some() {
+                self.cx.persist(Path::Alias(app.clone()).delete());
             }
             return;
         }
@@ -49,15 +40,16 @@ impl Volumes {
         let held = Vec::from_iter(self.inventory.of(app).filter(|it| it.is_held()).cloned());
         let is_free = paths.all(|it| self.is_free_for(&it, held.first()));
         drop(paths);
-        let is_calm = |it: &Arc<VolumeSet>| {
+        let is_stable = |it: &Arc<VolumeSet>| {
             it.is_confirmed
                 && !it.disk.is_unverified
                 && it.copies.transfer.is_none()
                 && (it.volumes.len() == 1 || !it.copies.is_busy())
         };
-        if is_free && held.len() <= 1 && held.iter().all(is_calm) && !self.awaits_data(app) {
-            self.store_alias(cx, app);
-            held.iter().for_each(|it| self.split(cx, it));
+        if is_free && held.len() <= 1 && held.iter().all(is_stable) && !self.view().awaits_data(app)
+        {
+            self.store().put_alias(app);
+            held.iter().for_each(|it| self.split(it));
         }
     }
 
@@ -68,7 +60,7 @@ impl Volumes {
                 && it.volume(path.name()).is_some()
                 && own.is_none_or(|own| (it.created_at, &it.label) < (own.created_at, &own.label))
                 && it.owner.app().is_some_and(|app| {
-                    app.parent().as_ref() == Some(path.group()) && self.is_convertible(app)
+                    app.parent().as_ref() == Some(path.group()) && self.view().is_convertible(app)
                 })
         };
         match self.inventory.held_by(path) {
@@ -81,7 +73,7 @@ impl Volumes {
     }
 
     /// Makes each volume of an app's set a set of its own, under its name in the app's group.
-    pub(super) fn split(&mut self, cx: &mut Context, whole: &VolumeSet) {
+    pub(super) fn split(&mut self, whole: &VolumeSet) {
         let protection = self.inventory.protection_of(&whole.owner);
         for mut part in parts_of(whole).into_iter().rev() {
             if part.label != whole.label && self.sets.get(&part.label).is_some() {
@@ -93,11 +85,11 @@ impl Volumes {
                 whole.host,
                 part.owner
             );
-            part.instance = self.new_label(cx, &part.owner);
-            if part.is_held() && !self.has_vacancy(&part.owner) {
-                part.lifecycle = self.kept(cx, Reason::Lost);
+            part.instance = new_label(self.entropy, self.cx.wall, &part.owner);
+            if part.is_held() && !self.view().has_vacancy(&part.owner) {
+                part.lifecycle = self.env.kept(self.cx, Reason::Lost);
             } else if part.is_held() {
-                self.store_protection(cx, &part.owner, protection);
+                self.store().put_protection(&part.owner, protection);
             }
             if whole.disk.conflict.is_some() {
                 // The disk knows more than the record, and has to be read again under the new name.
@@ -107,12 +99,12 @@ impl Volumes {
                     conflict: None,
                     ..part.disk
                 };
-                self.store_unrevised(cx, part);
+                self.store().put_unrevised(part);
             } else {
-                self.store(cx, part);
+                self.store().put(part);
             }
         }
-        self.scan_offers(cx);
+        self.pending.scan_offers(self.cx);
     }
 }
 

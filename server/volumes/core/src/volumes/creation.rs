@@ -19,22 +19,18 @@ use run_spec::Persistent;
 use super::room::Need;
 use super::spreading::Siblings;
 use crate::parts::Timer;
-use crate::records::{self, Path};
 use crate::reservation::Reserved;
-use crate::{
-    Affinity, Context, LocalVolume, NewVolume, Owner, User, VolumeRefusal, VolumeSet, Volumes,
-    role_within,
-};
+use crate::set::new_label;
+use crate::volumes::handlers::PlacementHandler;
+use crate::{Affinity, LocalVolume, Owner, User, VolumeSet, role_within};
 
 /// How long a new volume waits for an offer of the agents that have the others of its group.
-const NEARBY: Duration = Duration::from_secs(2);
+const PREFERRED_AGENT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long it looks for an agent on which all instances of its users fit.
-const ROOMY: Duration = Duration::from_secs(6);
+const FULL_FIT_TIMEOUT: Duration = Duration::from_secs(6);
 
 #[derive(Debug, Default)]
 pub(super) struct Creation {
-    /// The names whose needs may have changed.
-    pub(super) due: BTreeSet<VolumePath>,
     /// The names that need disk.
     pub(super) searches: BTreeMap<VolumePath, Search>,
     /// The waiting instances that have not fitted beside their own volumes.
@@ -49,53 +45,12 @@ pub(super) struct Search {
     declined: BTreeSet<AgentId>,
 }
 
-impl Volumes {
-    /// A person wants a volume made, or grown.
-    pub(super) fn request(
-        &mut self,
-        cx: &mut Context,
-        path: &VolumePath,
-        wanted: NewVolume,
-    ) -> Result<(), VolumeRefusal> {
-        if let Some(set) = self.inventory.held_by(path) {
-            let size = Scalar::from_units(wanted.size);
-            let is_possible = size == set.size() || lacks(set, wanted.size);
-            if !is_possible || wanted.host.as_ref().is_some_and(|it| **it != *set.host) {
-                return Err(VolumeRefusal::Exists(
-                    path.clone(),
-                    format!("{} MiB on {}", set.size(), set.host),
-                ));
-            }
-        }
-        if self.inventory.requested.get(path).is_some_and(|it| it.adopts.is_some()) {
-            return Err(VolumeRefusal::Unplaced(path.clone()));
-        }
-        self.store_request(cx, path, Some(wanted));
-        Ok(())
-    }
-
-    pub(super) fn store_request(
-        &mut self,
-        cx: &mut Context,
-        path: &VolumePath,
-        wanted: Option<NewVolume>,
-    ) {
-        if let Some(wanted) = wanted {
-            cx.persist(records::put_request(path, &wanted));
-            self.inventory.requested.insert(path.clone(), wanted);
-        } else if self.inventory.requested.remove(path).is_some() {
-            cx.persist(Path::Request(path.clone()).delete());
-        }
-        self.index_host_volume(path);
-        self.creation.searches.remove(path);
-        self.creation.due.insert(path.clone());
-    }
-
+impl PlacementHandler<'_> {
     /// Decides whether a name needs disk.
-    pub(super) fn review_name(&mut self, cx: &mut Context, path: &VolumePath) {
+    pub(super) fn review_name(&mut self, path: &VolumePath) {
         let (held, request) = (self.inventory.held_by(path), self.inventory.requested.get(path));
         if held.zip(request).is_some_and(|(set, it)| set.is_confirmed && !lacks(set, it.size)) {
-            return self.store_request(cx, path, None);
+            return self.store().put_request(path, None);
         }
         let users = self.inventory.users_of(&path.into());
         // The task of an instance may be from a definition without this volume.
@@ -117,28 +72,28 @@ impl Volumes {
                 .or_else(|| active.map(|it| role_within(it.spec.role()))),
         });
         let Some(role) = role else { return drop(self.creation.searches.remove(path)) };
-        cx.want_offers();
+        self.cx.want_offers();
         if self.creation.searches.get(path).is_none_or(|it| it.role != role) {
-            self.scan.add_roles([role.clone()]);
-            self.creation
-                .searches
-                .insert(path.clone(), Search { since: cx.now, role, declined: BTreeSet::new() });
-            cx.timers.arm(cx.now + NEARBY, Timer::Placing(path.clone()));
+            self.pending.scan.add_roles([role.clone()]);
+            self.creation.searches.insert(
+                path.clone(),
+                Search { since: self.cx.now, role, declined: BTreeSet::new() },
+            );
+            self.cx.timers.arm(self.cx.now + PREFERRED_AGENT_TIMEOUT, Timer::Placing(path.clone()));
         }
     }
 
-    pub(super) fn widen_search(&mut self, cx: &mut Context, path: VolumePath) {
+    pub(super) fn widen_search(&mut self, path: VolumePath) {
         let Some(search) = self.creation.searches.get(&path) else { return };
-        cx.want_offers();
-        if search.since + ROOMY > cx.now || self.awaits_data(&path) {
-            cx.timers.arm(cx.now + NEARBY, Timer::Placing(path));
+        self.cx.want_offers();
+        if search.since + FULL_FIT_TIMEOUT > self.cx.now || self.view().awaits_data(&path) {
+            self.cx.timers.arm(self.cx.now + PREFERRED_AGENT_TIMEOUT, Timer::Placing(path));
         }
     }
 
     /// Gives disk to the names that need some. Adds the operations for that, and applies them to `offers`.
     pub(super) fn place_names(
         &mut self,
-        cx: &mut Context,
         role: &Role,
         offers: &mut [Offer],
         operations: &mut BTreeMap<OfferId, Vec<Operation>>,
@@ -146,26 +101,27 @@ impl Volumes {
         let mut siblings = Siblings::default();
         let searching = self.creation.searches.iter().filter(|(_, it)| it.role == *role);
         for path in Vec::from_iter(searching.map(|(it, _)| it.clone())) {
-            let Some(demand) = self.inventory.demand(&path).filter(|_| !self.awaits_data(&path))
+            let Some(demand) =
+                self.inventory.demand(&path).filter(|_| !self.view().awaits_data(&path))
             else {
                 continue;
             };
             let placed = match self.inventory.held_by(&path).cloned() {
                 Some(set) => offers
                     .iter_mut()
-                    .find_map(|it| Some((self.grow(cx, &set, &demand, it)?, it.id.clone()))),
-                None => self.choose_agent(cx, &path, offers, &mut siblings).and_then(|at| {
+                    .find_map(|it| Some((self.grow(&set, &demand, it)?, it.id.clone()))),
+                None => self.choose_agent(&path, offers, &mut siblings).and_then(|at| {
                     let (offer, owner) = (&mut offers[at], Owner::from(&path));
-                    let operations = self.create(cx, &path, &demand, offer)?;
+                    let operations = self.create(&path, &demand, offer)?;
                     if self.inventory.linked_sets(&owner).is_empty() {
-                        siblings.add(&self.inventory, &owner, &offer.agent);
+                        siblings.add(self.inventory, &owner, &offer.agent);
                     }
                     Some((operations, offer.id.clone()))
                 }),
             };
             if let Some((more, offer)) = placed {
                 operations.entry(offer).or_default().extend(more);
-                self.creation.due.insert(path);
+                self.pending.names.insert(path);
             }
         }
     }
@@ -173,7 +129,6 @@ impl Volumes {
     /// The position of the offer on which a new volume is made.
     fn choose_agent(
         &mut self,
-        cx: &Context,
         path: &VolumePath,
         offers: &[Offer],
         siblings: &mut Siblings,
@@ -190,7 +145,7 @@ impl Volumes {
             });
         }
         // After a release, the paths are ahead of the linked volumes.
-        let affinity = self.affinity_of_volume(&owner).filter(|it| {
+        let affinity = self.view().affinity_of_volume(&owner).filter(|it| {
             host.is_none() && (anchors.is_empty() || matches!(it, Affinity::Paths(_)))
         });
         let host = match &affinity {
@@ -214,11 +169,12 @@ impl Volumes {
         let linked = self.inventory.linked(&owner);
         let demands =
             Vec::from_iter(linked.iter().filter_map(|it| self.inventory.demand(it.path()?)));
-        let siblings = siblings.of(&self.inventory, &owner);
+        let siblings = siblings.of(self.inventory, &owner);
         let (nearby, spread) =
             (self.preferred_agents(path, &siblings), self.inventory.spread_beside(path));
-        let mut open =
-            Vec::from_iter(offers.iter().enumerate().filter(|(_, it)| !self.avoids(cx, it)));
+        let mut open = Vec::from_iter(
+            offers.iter().enumerate().filter(|(_, it)| !self.env.avoids(self.cx, it)),
+        );
         open.sort_by_cached_key(|(_, it)| {
             (
                 siblings.get(&it.agent).copied(),
@@ -226,15 +182,17 @@ impl Volumes {
                 std::cmp::Reverse(it.resources.unreserved().disk()),
             )
         });
-        let waited = cx.now.duration_since(self.creation.searches.get(path)?.since);
-        for need in [Need::All].into_iter().chain((waited >= ROOMY).then_some(Need::Least)) {
+        let waited = self.cx.now.duration_since(self.creation.searches.get(path)?.since);
+        for need in
+            [Need::All].into_iter().chain((waited >= FULL_FIT_TIMEOUT).then_some(Need::Least))
+        {
             for (at, offer) in &open {
                 let fits = without_disks(offer, &demands)
                     .and_then(|left| self.fit_users(&linked, offer, &left, need, spread.as_ref()))
                     .is_ok();
                 let declined = &mut self.creation.searches.get_mut(path)?.declined;
                 if fits {
-                    return (waited >= NEARBY
+                    return (waited >= PREFERRED_AGENT_TIMEOUT
                         || nearby.contains(&offer.agent)
                         || nearby.is_subset(declined))
                     .then_some(*at);
@@ -260,7 +218,7 @@ impl Volumes {
             };
         }
         let agents =
-            || self.inspections.agents.keys().filter(|agent| !self.agents.is_vacated(agent));
+            || self.inspections.agents.keys().filter(|agent| !self.env.agents.is_vacated(agent));
         let fewest = agents().map(|agent| siblings.get(agent)).min();
         agents().filter(|agent| Some(siblings.get(*agent)) == fewest).cloned().collect()
     }
@@ -280,7 +238,6 @@ impl Volumes {
 
     fn create(
         &mut self,
-        cx: &mut Context,
         path: &VolumePath,
         demand: &Persistent,
         offer: &mut Offer,
@@ -289,24 +246,23 @@ impl Volumes {
         let (adopted, folder) =
             wanted.map(|it| (it.adopts.clone(), it.folder.clone())).unwrap_or_default();
         let incarnation = (adopted.is_some() || folder.is_some()).into();
-        let (set, operations) = self.reserve_name(cx, path, demand, adopted, offer)?;
+        let (set, operations) = self.reserve_name(path, demand, adopted, offer)?;
         tracing::info!("making the volume {path} on {}", set.host);
-        self.protect_by_default(cx, &set.owner);
+        self.store().protect_by_default(&set.owner);
         // Restored masters then know what has taken the place of a volume whose disk may never have been told.
         let earlier = self.inventory.of(path).filter(|it| {
             (it.is_given_up && path.instance().is_some())
                 || (it.folder.is_some() && folder.is_some())
         });
         let last = earlier.max_by_key(|it| it.lineage.generation);
-        let lineage = last.map(|it| self.successor_of(it)).unwrap_or_default();
-        self.store(cx, VolumeSet { incarnation, lineage, folder, ..set });
+        let lineage = last.map(|it| self.view().successor_of(it)).unwrap_or_default();
+        self.store().put(VolumeSet { incarnation, lineage, folder, ..set });
         Some(operations)
     }
 
     /// Returns a new set for a name, which is not stored yet.
     pub(super) fn reserve_name(
         &mut self,
-        cx: &Context,
         path: &VolumePath,
         demand: &Persistent,
         uuid: Option<String>,
@@ -317,13 +273,18 @@ impl Volumes {
         let id = VolumeId::generate(format_args!(
             "{}#{name}#{}",
             path.group().safe_path(),
-            uuid.unwrap_or_else(|| self.env.entropy.random_uuid())
+            uuid.unwrap_or_else(|| self.entropy.random_uuid())
         ));
         let source = disk.kinds().find_map(|it| it.source().cloned());
         let volumes = vec![LocalVolume { id, name, size: disk.disk(), source }];
         let set = VolumeSet {
             volumes,
-            ..VolumeSet::new(path.into(), self.new_label(cx, &path.into()), offer, cx.wall)
+            ..VolumeSet::new(
+                path.into(),
+                new_label(self.entropy, self.cx.wall, &path.into()),
+                offer,
+                self.cx.wall,
+            )
         };
         let operations = self.add_disk(&set, &disk, offer)?;
         Some((set, operations))
@@ -331,7 +292,6 @@ impl Volumes {
 
     fn grow(
         &mut self,
-        cx: &mut Context,
         set: &Arc<VolumeSet>,
         demand: &Persistent,
         offer: &mut Offer,
@@ -344,7 +304,7 @@ impl Volumes {
         let more = disks::growth(demand, volume, &offer.resources.unreserved())?;
         volume.size = volume.size.saturating_add(more.disk());
         let operations = self.add_disk(&set, &more, offer)?;
-        self.store(cx, set);
+        self.store().put(set);
         Some(operations)
     }
 
@@ -367,7 +327,7 @@ impl Volumes {
 }
 
 /// Whether a set is smaller than `size`, and could grow.
-fn lacks(set: &VolumeSet, size: u32) -> bool {
+pub(super) fn lacks(set: &VolumeSet, size: u32) -> bool {
     set.size() < Scalar::from_units(size)
         && set.volumes.iter().flat_map(|it| &it.source).all(|it| !it.is_mount)
 }

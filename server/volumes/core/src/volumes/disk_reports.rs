@@ -12,15 +12,16 @@ use wire::volumes::{Protection, Reason};
 
 use crate::copies::{Lease, Series};
 use crate::disk::Description;
-use crate::{Attachment, Conflict, Context, Disk, Fault, Lineage, LocalVolume, VolumeSet, Volumes};
+use crate::set::new_label;
+use crate::volumes::handlers::DiskHandler;
+use crate::{Attachment, Conflict, Disk, Fault, Lineage, LocalVolume, VolumeSet};
 
 pub(super) type Found<'a> = BTreeMap<&'a VolumeId, &'a OnDisk>;
 
-impl Volumes {
+impl DiskHandler<'_> {
     /// `asked` has the sets that the agent should have had when the inspection was sent.
     pub(super) fn reconcile_disks(
         &mut self,
-        cx: &mut Context,
         agent: &AgentId,
         asked: &[InstanceId],
         findings: &Findings,
@@ -31,74 +32,68 @@ impl Volumes {
             labels.insert(description.label.clone());
             let is_own = description.framework == self.env.framework;
             if is_own && self.sets.get(&description.label).is_none() {
-                self.discover(cx, agent, description, &found);
+                self.discover(agent, description, &found);
             }
         }
         for label in &labels {
-            let Some(set) = self.set(label).filter(|it| it.is_described()) else { continue };
+            let Some(set) = self.sets.get(label).cloned().filter(|it| it.is_described()) else {
+                continue;
+            };
             if set.agent != *agent {
-                self.seen_elsewhere(cx, &set, agent, &found);
+                self.seen_elsewhere(&set, agent, &found);
             } else if asked.contains(label) || (is_new_name(&set) && oldest(&set, &found).is_some())
             {
-                self.check_disk(cx, &set, &found);
+                self.check_disk(&set, &found);
             }
         }
-        self.note_repositories(agent, findings);
-        self.note_use(cx, agent, &found);
+        self.snapshots().note_repositories(agent, findings);
+        self.note_use(agent, &found);
     }
 
     /// Makes a record for a set that has none. The next inspection fills it in.
-    fn discover(
-        &mut self,
-        cx: &mut Context,
-        agent: &AgentId,
-        description: Description,
-        found: &Found<'_>,
-    ) {
+    fn discover(&mut self, agent: &AgentId, description: Description, found: &Found<'_>) {
         let Description { label, owner, role, volumes, created_at, folder, .. } = description;
         let volume = |(id, name): (VolumeId, String)| {
             let disk = found.get(&id);
             let size = disk.map_or(Scalar::ZERO, |it| it.size);
             LocalVolume { source: disk.and_then(|it| it.source.clone()), id, name, size }
         };
-        let host = self.host_of(agent);
+        let host = self.inspections.host_of(agent);
         tracing::warn!("{host} has volumes of {owner} that the masters had no record of");
-        let instance = self.new_label(cx, &owner);
-        self.store(
-            cx,
-            VolumeSet {
-                instance,
-                label,
-                owner,
-                incarnation: 1,
-                agent: agent.clone(),
-                host,
-                attributes: Arc::default(),
-                role,
-                volumes: volumes.into_iter().map(volume).collect(),
-                footprint: Default::default(),
-                ports: Vec::new(),
-                created_at,
-                turn: 0,
-                was_running: false,
-                is_confirmed: true,
-                lifecycle: self.kept(cx, Reason::Found),
-                copies: Arc::default(),
-                lineage: Lineage::default(),
-                disk: Disk { is_unverified: true, ..Disk::default() },
-                is_given_up: false,
-                has_firm_size: false,
-                folder,
-            },
-        );
-        self.scan_offers(cx);
+        let instance = new_label(self.entropy, self.cx.wall, &owner);
+        let set = VolumeSet {
+            instance,
+            label,
+            owner,
+            incarnation: 1,
+            agent: agent.clone(),
+            host,
+            attributes: Arc::default(),
+            role,
+            volumes: volumes.into_iter().map(volume).collect(),
+            footprint: Default::default(),
+            ports: Vec::new(),
+            created_at,
+            turn: 0,
+            was_running: false,
+            is_confirmed: true,
+            lifecycle: self.env.kept(self.cx, Reason::Found),
+            copies: Arc::default(),
+            lineage: Lineage::default(),
+            disk: Disk { is_unverified: true, ..Disk::default() },
+            is_given_up: false,
+            has_firm_size: false,
+            folder,
+        };
+        self.store().put(set);
+        self.pending.scan_offers(self.cx);
     }
 
-    fn check_disk(&mut self, cx: &mut Context, before: &VolumeSet, found: &Found<'_>) {
+    fn check_disk(&mut self, before: &VolumeSet, found: &Found<'_>) {
         let is_gone = before.volumes.iter().all(|it| !found.contains_key(&it.id));
         let is_needless = !before.is_held() && before.copies.series.is_none();
         if is_gone && is_needless && self.inventory.attachment(before).is_none() {
-            return self.forget(cx, &before.label);
+            return self.store().forget(&before.label);
         }
         let mut set = before.clone();
         set.disk.fault = match oldest(before, found) {
@@ -119,10 +114,12 @@ impl Volumes {
         // A disk that is not there cannot be verified either.
         set.disk.is_unverified &= set.disk.fault == Some(Fault::Missing) && !is_gone;
         if before.disk != set.disk && before.disk.is_unverified {
-            cx.want_offers();
+            self.cx.want_offers();
         }
-        // The disk may know that the set has been split. Its first part then speaks for it.
-        let is_own = |it: &OnDisk| description_of(it).is_some_and(|it| it.label == before.label);
+        // The disk may know that the set has been split. The description of its first part counts then.
+        let is_own = |volume: &OnDisk| {
+            description_of(volume).is_some_and(|description| description.label == before.label)
+        };
         let newest = before
             .volumes
             .iter()
@@ -131,15 +128,15 @@ impl Volumes {
         match newest.and_then(|it| Some((it.revision(), description_of(it)?))) {
             Some((revision, description)) if is_news(before, revision, &description) => {
                 set.disk.revision = revision;
-                self.learn(cx, set, description);
+                self.apply_description(set, description);
             }
-            Some(_) | None => self.store(cx, set),
+            Some(_) | None => self.store().put(set),
         }
     }
 
     /// Takes over a description that is newer than the record.
-    fn learn(&mut self, cx: &mut Context, mut set: VolumeSet, description: Description) {
-        let has_been_left = self.has_been_left(&set, &description.lineage);
+    fn apply_description(&mut self, mut set: VolumeSet, description: Description) {
+        let has_been_left = self.view().has_been_left(&set, &description.lineage);
         let Description {
             label,
             mut owner,
@@ -176,7 +173,7 @@ impl Volumes {
         set.incarnation = set.incarnation.max(incarnation);
         Arc::make_mut(&mut set.copies).lease = Lease::Unsure;
         if set.is_held() {
-            // A gift may have put it into another line. Two held sets in one line would leave an instance without data.
+            // Giving it to an owner may have put it into another line. Two held sets in one line would leave an instance without data.
             let line = lineage.line.as_ref().unwrap_or(&set.label);
             let is_taken = self.inventory.of(&owner).any(|it| it.is_held() && it.line() == line);
             let is_same = owner == set.owner && (line == set.line() || !is_taken);
@@ -185,11 +182,11 @@ impl Volumes {
             set.lineage = if is_same { lineage } else { set.lineage };
         } else {
             set.disk.conflict = given_up.is_none().then_some(Conflict::Claimed);
-            set.lifecycle = self.kept(cx, given_up.unwrap_or(Reason::Found));
+            set.lifecycle = self.env.kept(self.cx, given_up.unwrap_or(Reason::Found));
             if owner.is_name() && label.as_str().starts_with(set.label.as_str()) {
                 // The other parts of a split set have been discovered under labels of their own.
                 if label != set.label {
-                    return self.forget(cx, &set.label);
+                    return self.store().forget(&set.label);
                 }
                 set.volumes.retain(|it| volumes.iter().any(|(id, _)| *id == it.id));
             }
@@ -200,37 +197,32 @@ impl Volumes {
                     .for_each(|it| it.name.clone_from(&name));
             }
             if set.owner != owner {
-                set.instance = self.new_label(cx, &owner);
+                set.instance = new_label(self.entropy, self.cx.wall, &owner);
             }
             (set.owner, set.lineage) = (owner.clone(), lineage);
         }
         let is_current = given_up.is_none() && owner == set.owner;
         if is_current && self.inventory.protection_of(&owner) == Protection::default() {
-            self.store_protection(cx, &owner, protection);
+            self.store().put_protection(&owner, protection);
         }
         // A superseded set keeps its snapshots for its successor.
         let is_known = set.copies.series.as_ref().map(|it| &it.id) == repository.as_ref();
         if !is_known && (is_current || !set.is_held()) {
-            let series = repository.map(|id| Series { id, since: cx.wall, ..Series::default() });
+            let series =
+                repository.map(|id| Series { id, since: self.cx.wall, ..Series::default() });
             Arc::make_mut(&mut set.copies).series = series;
         }
-        self.doubt_snapshots(&mut set, protection.offsite);
+        self.view().require_listing(&mut set, protection.offsite);
         self.resync.unsettle([set.owner.clone()]);
-        self.store_unrevised(cx, set);
+        self.store().put_unrevised(set);
     }
 
     /// Follows a set to an agent that was installed anew or has got its disk. A copy of the disk is never used.
-    fn seen_elsewhere(
-        &mut self,
-        cx: &mut Context,
-        before: &VolumeSet,
-        agent: &AgentId,
-        found: &Found<'_>,
-    ) {
-        let (mut set, host) = (before.clone(), self.host_of(agent));
+    fn seen_elsewhere(&mut self, before: &VolumeSet, agent: &AgentId, found: &Found<'_>) {
+        let (mut set, host) = (before.clone(), self.inspections.host_of(agent));
         let Some(revision) = oldest(before, found) else {
             set.disk.twin.take_if(|(it, _)| it == agent);
-            return self.store(cx, set);
+            return self.store().put(set);
         };
         let attachment = self.inventory.attachment(before);
         let is_in_use = attachment.is_some_and(|it| it.has_task() && !it.is_unreachable());
@@ -247,12 +239,12 @@ impl Volumes {
             }
             let copies = Arc::make_mut(&mut set.copies);
             copies.lease = if copies.lease == Lease::On { Lease::Unsure } else { copies.lease };
-            self.store(cx, set);
+            self.store().put(set);
             if attachment.is_some_and(Attachment::is_unreachable) {
                 // Nobody will ever report the end of the old task.
-                self.decommission(cx, &before.instance);
+                self.store().decommission(&before.instance);
             }
-            self.scan_offers(cx);
+            self.pending.scan_offers(self.cx);
         } else if set
             .disk
             .twin
@@ -261,16 +253,12 @@ impl Volumes {
         {
             // If the first agent is alive, it gets ahead of the copy with this.
             set.disk.twin = Some((agent.clone(), host));
-            self.describe_anew(cx, set);
+            self.store().renew_description(set);
         }
-    }
-
-    pub(super) fn host_of(&self, agent: &AgentId) -> Arc<str> {
-        self.inspections.agents.get(agent).map(|it| Arc::clone(&it.host)).unwrap_or_default()
     }
 }
 
-/// Whether a set is a named volume that only its agent's word makes usable.
+/// Whether a set is a named volume that cannot be used until its agent has reported it.
 pub(super) fn is_new_name(set: &VolumeSet) -> bool {
     set.owner.is_name() && set.is_held() && !set.is_confirmed
 }
@@ -281,7 +269,8 @@ fn description_of(volume: &OnDisk) -> Option<Description> {
 
 /// The lowest revision among the volumes of `set`; `None` if one of them is not there.
 fn oldest(set: &VolumeSet, found: &Found<'_>) -> Option<Stamp> {
-    let present = |it: &LocalVolume| found.get(&it.id).filter(|it| !it.is_missing);
+    let present =
+        |volume: &LocalVolume| found.get(&volume.id).filter(|on_disk| !on_disk.is_missing);
     set.volumes.iter().map(|it| Some(present(it)?.revision())).min().flatten()
 }
 

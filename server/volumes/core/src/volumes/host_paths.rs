@@ -3,48 +3,38 @@
 //! **Invariant:** nothing here deletes a file of a machine. Such a volume is copied, moved or restored only when a request
 //! names it or another of its kind.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use model::copying::{HostPath, Job, Order};
-use model::{AppId, InstanceId, PathId, Role, VolumeId, VolumePath};
+use model::{AppId, PathId, Role, VolumePath};
 use run_spec::RunSpec;
 use wire::volumes::Reason;
 
 use crate::affinity::Service;
 use crate::colocation::colocated;
 use crate::host_paths::SIZE;
+use crate::volumes::handlers::{OwnershipHandler, UserHandler};
 use crate::{
-    Context, CopyChange, CopyRefusal, HostFolder, HostVolume, NewVolume, Owner, ROLE, Refusal,
-    Rename, Site, VolumeChange, VolumeRefusal, VolumeSet, Volumes,
+    CopyChange, CopyRefusal, HostFolder, HostVolume, NewVolume, Owner, ROLE, Refusal, Rename, Site,
+    VolumeChange, VolumeRefusal, VolumeSet,
 };
 
 /// Keeps a record small. Further writers find the volume by its path.
 const MAX_WRITERS: usize = 200;
 
-impl Volumes {
-    /// Runs after each change of the sets of a name, or of the request for it.
-    pub(super) fn index_host_volume(&mut self, name: &VolumePath) {
-        let recorded = self.inventory.recorded_host_volume(name);
-        if self.inventory.host_volumes.set(name, recorded) {
-            self.affinities.touch(name.group());
-        }
-    }
-
+impl OwnershipHandler<'_> {
     /// Sees to it that all that `writer` writes to on `site` is in a volume. Returns whether it has requested any.
-    pub(super) fn claim_paths(&mut self, cx: &mut Context, writer: &Service, site: &Site) -> bool {
+    pub(super) fn claim_paths(&mut self, writer: &Service, site: &Site) -> bool {
         let (spec, mut has_requested) = (writer.spec(), false);
         for path in &writer.written {
-            match self.inventory.host_volumes.of_writer(spec, path, &site.host).cloned() {
-                None => {
-                    has_requested |= self.request_host_volume(cx, spec.id(), site, path.clone())
-                }
+            match self.inventory.internal.host_volumes.of_writer(spec, path, &site.host).cloned() {
+                None => has_requested |= self.request_host_volume(spec.id(), site, path.clone()),
                 // One-off jobs come and go, and would each leave their name.
                 Some(volume) if writer.known.is_job || volume.host != site.host => {}
                 Some(volume) => {
-                    self.note_writer(cx, &volume, spec.id(), true);
-                    self.note_left(cx, &(&volume.name).into(), spec.id(), false);
+                    self.note_writer(&volume, spec.id(), true);
+                    self.note_left(&(&volume.name).into(), spec.id(), false);
                 }
             }
         }
@@ -53,49 +43,39 @@ impl Volumes {
 
     /// A change has given `new` constraints that rule out machines on which it has written. Once they are gone again, it
     /// must stay with its newer data.
-    pub(super) fn leave_ruled_out(
-        &mut self,
-        cx: &mut Context,
-        old: Option<&RunSpec>,
-        new: &RunSpec,
-    ) {
+    pub(super) fn leave_ruled_out(&mut self, old: Option<&RunSpec>, new: &RunSpec) {
         let Some(group) = new.id().parent().filter(|_| !new.constraints().is_empty()) else {
             return;
         };
         for path in new.tying_paths() {
-            let all = self.inventory.host_volumes.overlapping(&group, &path).into_iter();
+            let all = self.inventory.internal.host_volumes.overlapping(&group, &path).into_iter();
             let left = all.filter(|it| !it.suits(new) && old.is_none_or(|old| it.suits(old)));
             for volume in Vec::from_iter(left.cloned()) {
-                self.note_writer(cx, &volume, new.id(), false);
-                self.note_left(cx, &(&volume.name).into(), new.id(), true);
+                self.note_writer(&volume, new.id(), false);
+                self.note_left(&(&volume.name).into(), new.id(), true);
             }
         }
     }
 
-    /// Keeps `id` on the machine on which it has been found to have data at `path`, unless its group has that already.
-    pub fn bind(&mut self, cx: &mut Context, id: &AppId, site: &Site, path: PathBuf) {
-        let known = id.parent().map(|it| self.inventory.host_volumes.overlapping(&it, &path));
+    /// See [`crate::Volumes::bind`].
+    pub(super) fn bind(&mut self, id: &AppId, site: &Site, path: PathBuf) {
+        let known =
+            id.parent().map(|it| self.inventory.internal.host_volumes.overlapping(&it, &path));
         if !known
             .unwrap_or_default()
             .iter()
             .any(|it| it.host == site.host || it.folder.writers.contains(id))
         {
-            self.request_host_volume(cx, id, site, path);
+            self.request_host_volume(id, site, path);
         }
     }
 
-    fn request_host_volume(
-        &mut self,
-        cx: &mut Context,
-        writer: &AppId,
-        site: &Site,
-        path: PathBuf,
-    ) -> bool {
+    fn request_host_volume(&mut self, writer: &AppId, site: &Site, path: PathBuf) -> bool {
         let Some(name) = self.free_name(writer, &path) else { return false };
         tracing::info!("{writer} stays on {}, because it writes to {}", site.host, path.display());
         let writers = BTreeSet::from([writer.clone()]);
         let folder = HostFolder { path, attributes: Arc::clone(&site.attributes), writers };
-        self.store_request(cx, &name, Some(request(&site.host, folder)));
+        self.store().put_request(&name, Some(request(&site.host, folder)));
         true
     }
 
@@ -111,11 +91,11 @@ impl Volumes {
 
     /// A project under a new name takes over the paths that the same service has written to before it was taken down. So it
     /// waits for that machine too, and has their snapshots.
-    pub(super) fn inherit_paths(&mut self, cx: &mut Context, writer: &Service) {
+    pub(super) fn inherit_paths(&mut self, writer: &Service) {
         let (spec, id) = (writer.spec(), writer.spec().id());
         let Some(group) = id.parent() else { return };
         for path in &writer.written {
-            let own = self.inventory.host_volumes.overlapping(&group, path);
+            let own = self.inventory.internal.host_volumes.overlapping(&group, path);
             if own.iter().any(|it| it.covers(path)) {
                 continue;
             }
@@ -133,10 +113,11 @@ impl Volumes {
                     && present.is_none_or(|host| *host == volume.host)
                     && writers.iter().any(|it| it.name() == id.name())
                     && writers.iter().all(|it| self.apps.get(it).is_none())
-                    && !self.follows_group(volume.name.group())
+                    && !self.affinities.has_group(volume.name.group())
             };
             let Some(left) = self
                 .inventory
+                .internal
                 .host_volumes
                 .foreign(&group, path)
                 .into_iter()
@@ -148,12 +129,12 @@ impl Volumes {
             let Some(name) = self.free_name(id, &left.folder.path) else { continue };
             let rename = Rename { from: (&left.name).into(), to: Owner::Name(name) };
             if self.inventory.can_rename(&rename) {
-                self.rename(cx, &rename);
+                self.rename(&rename);
             }
         }
     }
 
-    fn note_writer(&mut self, cx: &mut Context, volume: &HostVolume, id: &AppId, writes: bool) {
+    fn note_writer(&mut self, volume: &HostVolume, id: &AppId, writes: bool) {
         let known = &volume.folder.writers;
         if known.contains(id) == writes || (writes && known.len() >= MAX_WRITERS) {
             return;
@@ -162,106 +143,49 @@ impl Volumes {
             HostFolder { writers: known ^ &BTreeSet::from([id.clone()]), ..volume.folder.clone() };
         match self.inventory.held_by(&volume.name) {
             Some(set) => {
-                self.store(cx, VolumeSet { folder: Some(folder), ..VolumeSet::clone(set) })
+                let set = VolumeSet { folder: Some(folder), ..VolumeSet::clone(set) };
+                self.store().put(set);
             }
-            None => self.store_request(cx, &volume.name, Some(request(&volume.host, folder))),
+            None => self.store().put_request(&volume.name, Some(request(&volume.host, folder))),
         }
-    }
-
-    /// Whether `user` may start on `agent`, as far as the volumes of its paths say.
-    pub fn has_paths_on(&self, cx: &Context, user: &AppId, agent: &model::AgentId) -> bool {
-        self.affinities.host_paths_of(user).iter().all(|mount| {
-            let set = mount.path(user).and_then(|it| self.inventory.held_by(&it));
-            set.is_some_and(|it| it.agent == *agent && it.is_mountable() && self.is_ready(cx, it))
-        })
-    }
-
-    /// Lets go of the paths of the services within `id`, and of those that share them. They begin anew on `to`. Without
-    /// that they go anywhere, but only from a machine that is not `usable`.
-    ///
-    /// # Errors
-    /// If `to` is not usable, or there is no such path.
-    pub fn release(
-        &mut self,
-        cx: &mut Context,
-        id: &PathId,
-        to: Option<&str>,
-        usable: &[Site],
-    ) -> Result<(), VolumeRefusal> {
-        let find = |host: &str| usable.iter().find(|it| &*it.host == host);
-        let to = to.map(|it| find(it).ok_or_else(|| VolumeRefusal::NoMachine(it.to_owned())));
-        let (to, mut all) = (to.transpose()?, self.host_volumes_of(id));
-        let first = all.first().ok_or_else(|| VolumeRefusal::NotTied(id.clone()))?;
-        let in_use = VolumeRefusal::MachineInUse(id.clone(), first.host.to_string());
-        // A machine that was installed anew has the old name, and not the volume.
-        let works = |volume: &HostVolume| {
-            let set = self.inventory.held_by(&volume.name);
-            find(&volume.host).is_some() && !set.is_some_and(|it| self.is_unusable(it))
-        };
-        all.retain(|it| !works(it) || to.is_some_and(|to| to.host != it.host));
-        if all.is_empty() && to.is_none() {
-            return Err(in_use);
-        }
-        all.iter().for_each(|it| self.let_go(cx, it, to));
-        self.review_due_groups(cx);
-        Ok(())
     }
 
     /// The services of a path that is missing begin anew on its machine, and those of a lost one anywhere.
-    pub(super) fn go_on_without(&mut self, cx: &mut Context, set: &VolumeSet) {
+    pub(super) fn wipe_host_volume(&mut self, set: &VolumeSet) {
         let Some(volume) = set.owner.path().and_then(|it| self.inventory.host_volume(it)).cloned()
         else {
             return;
         };
-        if !self.is_out_of_reach(set) {
-            return self.let_go(cx, &volume, Some(&volume.site()));
+        if !self.view().is_out_of_reach(set) {
+            return self.release_host_volume(&volume, Some(&volume.site()));
         }
         // After an earlier wipe, another path of these services may have been requested beside this one.
         let all = self
             .inventory
+            .internal
             .host_volumes
             .all()
             .filter(|it| it.host == volume.host && it.name.group() == volume.name.group());
         let unmade =
             Vec::from_iter(all.filter(|it| self.inventory.held_by(&it.name).is_none()).cloned());
-        unmade.iter().chain([&volume]).for_each(|it| self.let_go(cx, it, None));
+        unmade.iter().chain([&volume]).for_each(|it| self.release_host_volume(it, None));
     }
 
-    fn is_unusable(&self, set: &VolumeSet) -> bool {
-        self.is_out_of_reach(set) || set.disk.fault.is_some()
-    }
-
-    fn let_go(&mut self, cx: &mut Context, volume: &HostVolume, to: Option<&Site>) {
+    fn release_host_volume(&mut self, volume: &HostVolume, to: Option<&Site>) {
         tracing::info!("letting go of {} on {}", volume.folder.path.display(), volume.host);
         let folder = |site: &Site| HostFolder {
             attributes: Arc::clone(&site.attributes),
             ..volume.folder.clone()
         };
-        self.store_request(cx, &volume.name, to.map(|site| request(&site.host, folder(site))));
+        self.store().put_request(&volume.name, to.map(|site| request(&site.host, folder(site))));
         if let Some(set) = self.inventory.held_by(&volume.name).cloned() {
-            self.abandon(cx, &set, None);
-            self.set(&set.label).iter().for_each(|it| self.keep(cx, it, Reason::Replaced));
+            self.copies().abort_transfer(&set, None);
+            self.sets
+                .get(&set.label)
+                .cloned()
+                .iter()
+                .for_each(|it| self.store().keep(it, Reason::Replaced));
         }
-    }
-
-    /// Those within `id`, or those of the service `id` and of the services that have to be on its machine.
-    fn host_volumes_of(&self, id: &PathId) -> Vec<Arc<HostVolume>> {
-        let members = id.parent().map(|it| self.affinities.members(&it)).unwrap_or_default();
-        let groups = colocated(&members);
-        let own = groups.iter().find(|all| all.iter().any(|it| it.spec().id() == id));
-        let others = own.into_iter().flatten().map(|it| it.spec().id());
-        let beside =
-            others.filter(|it| self.inventory.tied_host(it) == self.inventory.tied_host(id));
-        let used = beside.flat_map(|user| {
-            self.affinities.host_paths_of(user).into_iter().filter_map(|it| it.path(user))
-        });
-        let used = BTreeSet::from_iter(used);
-        let is_meant = |it: &&Arc<HostVolume>| {
-            it.name.group().is_within(id)
-                || it.folder.writers.contains(id)
-                || used.contains(&it.name)
-        };
-        self.inventory.host_volumes.all().filter(is_meant).cloned().collect()
     }
 
     /// Refuses what cannot be done with a path of a machine.
@@ -278,7 +202,7 @@ impl Volumes {
         match change {
             VolumeChange::Create(_) => refuse("it has no size"),
             VolumeChange::Wipe
-                if !self.inventory.held_by(name).is_some_and(|it| self.is_unusable(it)) =>
+                if !self.inventory.held_by(name).is_some_and(|it| self.view().is_unusable(it)) =>
             {
                 refuse(
                     "Ekiden deletes none of its files; remove them there, or go on without that machine with `ekiden app release`",
@@ -302,42 +226,53 @@ impl Volumes {
             | VolumeChange::Delete => Ok(()),
         }
     }
+}
 
-    /// Where the volumes of a job for the set `label` have their files, as far as those are paths of the machine.
-    pub(super) fn host_paths_for(
-        &self,
-        label: &InstanceId,
-        job: &Job,
-    ) -> BTreeMap<VolumeId, HostPath> {
-        let Some(set) = self.set(label).filter(|_| job.order.opens_volumes()) else {
-            return BTreeMap::new();
+impl UserHandler<'_> {
+    /// See [`crate::Volumes::release`].
+    pub(super) fn release(
+        &mut self,
+        id: &PathId,
+        to: Option<&str>,
+        usable: &[Site],
+    ) -> Result<(), VolumeRefusal> {
+        let find = |host: &str| usable.iter().find(|it| &*it.host == host);
+        let to = to.map(|it| find(it).ok_or_else(|| VolumeRefusal::NoMachine(it.to_owned())));
+        let (to, mut all) = (to.transpose()?, self.host_volumes_of(id));
+        let first = all.first().ok_or_else(|| VolumeRefusal::NotTied(id.clone()))?;
+        let in_use = VolumeRefusal::MachineInUse(id.clone(), first.host.to_string());
+        // A machine that was installed anew has the old name, and not the volume.
+        let works = |volume: &HostVolume| {
+            let set = self.inventory.held_by(&volume.name);
+            find(&volume.host).is_some() && !set.is_some_and(|it| self.view().is_unusable(it))
         };
-        let with = if let Order::Take { with, .. } = &job.order { &with[..] } else { &[] };
-        let is_joint = job.volumes.len() + with.len() > set.volumes.len();
-        let mut all = if is_joint { self.inventory.neighbours(&set) } else { Vec::new() };
-        let transfer = set.copies.transfer.as_ref();
-        all.extend(transfer.and_then(|it| self.set(&it.target.as_ref()?.0)));
-        all.push(Arc::clone(&set));
-        let companions = Vec::from_iter(
-            transfer
-                .into_iter()
-                .flat_map(|it| &it.group)
-                .filter_map(|it| self.sets.get(it)?.folder.as_ref()),
-        );
-        let host_path = |set: &Arc<VolumeSet>| {
-            let path = &set.folder.as_ref().filter(|it| it.holds_data())?.path;
-            let id = &set
-                .volumes
-                .first()
-                .filter(|it| job.volumes.contains(&it.id) || with.contains(&it.id))?
-                .id;
-            let nested = companions
-                .iter()
-                .map(|it| &it.path)
-                .filter(|it| *it != path && it.starts_with(path));
-            Some((id.clone(), HostPath { path: path.clone(), nested: nested.cloned().collect() }))
+        all.retain(|it| !works(it) || to.is_some_and(|to| to.host != it.host));
+        if all.is_empty() && to.is_none() {
+            return Err(in_use);
+        }
+        all.iter().for_each(|it| self.ownership().release_host_volume(it, to));
+        self.review_due_groups();
+        Ok(())
+    }
+
+    /// Those within `id`, or those of the service `id` and of the services that have to be on its machine.
+    fn host_volumes_of(&self, id: &PathId) -> Vec<Arc<HostVolume>> {
+        let members = id.parent().map(|it| self.affinities.members(&it)).unwrap_or_default();
+        let groups = colocated(&members);
+        let own = groups.iter().find(|all| all.iter().any(|it| it.spec().id() == id));
+        let others = own.into_iter().flatten().map(|it| it.spec().id());
+        let beside =
+            others.filter(|it| self.inventory.tied_host(it) == self.inventory.tied_host(id));
+        let used = beside.flat_map(|user| {
+            self.affinities.host_paths_of(user).into_iter().filter_map(|it| it.path(user))
+        });
+        let used = BTreeSet::from_iter(used);
+        let is_meant = |it: &&Arc<HostVolume>| {
+            it.name.group().is_within(id)
+                || it.folder.writers.contains(id)
+                || used.contains(&it.name)
         };
-        all.iter().filter_map(host_path).collect()
+        self.inventory.internal.host_volumes.all().filter(is_meant).cloned().collect()
     }
 }
 

@@ -13,18 +13,20 @@ use model::{AgentId, InstanceId, Instant};
 use super::disk_reports::is_new_name;
 use crate::disk::Description;
 use crate::parts::Timer;
-use crate::{Attachment, Context, Event, VolumeSet, Volumes};
+use crate::volumes::copying::Copying;
+use crate::volumes::handlers::{CopyHandler, DiskHandler, View};
+use crate::{Attachment, Context, Event, VolumeSet};
 
 /// How often the disks of an agent with volumes or automatic snapshots are looked at.
 const INTERVAL: Duration = Duration::from_secs(30);
-/// The same while an operator may be mending one, or snapshots have to make room.
+/// The same while an operator may be repairing one, or snapshots have to make room.
 const SHORT_INTERVAL: Duration = Duration::from_secs(2);
 /// The same while it makes a named volume.
 const NEW_INTERVAL: Duration = Duration::from_millis(200);
 /// What each set adds to the time between two renewals of a description, so that the masters' writes stay few.
 const RENEWAL_PER_SET: Duration = Duration::from_millis(300);
 /// How long a launch waits for an agent that does not have the set, or that never answers, as Apache's do.
-const PATIENCE: Duration = Duration::from_secs(10);
+const LAUNCH_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default)]
 pub(super) struct Inspections {
@@ -69,13 +71,51 @@ impl Inspections {
         let open = self.agents.get(&set.agent).and_then(|it| it.open.as_ref());
         open.is_some_and(|it| it.waiting.contains(&set.label))
     }
+
+    pub(super) fn host_of(&self, agent: &AgentId) -> Arc<str> {
+        self.agents.get(agent).map(|it| Arc::clone(&it.host)).unwrap_or_default()
+    }
+
+    pub(super) fn room_of(&self, agent: &AgentId) -> Room {
+        self.fitness(agent).map_or(Room::Ample, |it| it.room)
+    }
+
+    /// Asks for an inspection of `agent`. A `waiting` set needs a new one, even if one has been sent already.
+    pub(super) fn request(
+        &mut self,
+        copying: &mut Copying,
+        now: Instant,
+        agent: &AgentId,
+        waiting: Option<&InstanceId>,
+    ) {
+        let known = self.agents.get_mut(agent);
+        let Some(open) = known.map(|it| it.open.get_or_insert_default()) else { return };
+        if let Some(label) = waiting {
+            open.waiting.insert(label.clone());
+            open.sent = None;
+            copying.wake(label.clone());
+        }
+        copying.open_channel(agent, now);
+    }
+
+    /// Has `agent` inspected from now on, whether it has volumes or not.
+    pub(super) fn request_regularly(
+        &mut self,
+        copying: &mut Copying,
+        now: Instant,
+        agent: &AgentId,
+    ) {
+        let known = self.agents.get_mut(agent);
+        if known.is_some_and(|it| !std::mem::replace(&mut it.is_regular, true)) {
+            self.request(copying, now, agent, None);
+        }
+    }
 }
 
-impl Volumes {
-    /// The master has listed these agents with their host names, or without one as lost.
-    pub fn agents_listed(
+impl DiskHandler<'_> {
+    /// See [`crate::Volumes::agents_listed`].
+    pub(super) fn agents_listed(
         &mut self,
-        cx: &mut Context,
         agents: Vec<(AgentId, Option<Arc<str>>)>,
         is_complete: bool,
     ) {
@@ -84,7 +124,7 @@ impl Volumes {
             match host {
                 Some(host) => {
                     self.inspections.agents.entry(agent.clone()).or_default().host = host;
-                    self.inspect_new_agent(cx, &agent);
+                    self.inspect_new_agent(&agent);
                 }
                 None => {
                     let known =
@@ -94,13 +134,13 @@ impl Volumes {
                     self.inventory.obstacles.remove(&agent);
                     for set in self.sets.on(&agent) {
                         self.copying.wake(set.label.clone());
-                        cx.emit_all(set.owner.instance().map(|(app, _)| Event::Changed(app)));
+                        self.cx.emit_all(set.owner.instance().map(|(app, _)| Event::Changed(app)));
                     }
                 }
             }
         }
-        if self.is_resyncing() && !silent.is_empty() {
-            self.await_agents(cx, silent);
+        if self.resync.is_under_way() && !silent.is_empty() {
+            self.await_agents(silent);
         }
         if !std::mem::replace(&mut self.inspections.is_complete, is_complete) && is_complete {
             self.sets.labels().for_each(|it| self.copying.wake(it.clone()));
@@ -108,47 +148,30 @@ impl Volumes {
     }
 
     /// Inspects an agent that has appeared, if it may have anything. A mere change of leader asks only those with volumes.
-    pub(super) fn inspect_new_agent(&mut self, cx: &Context, agent: &AgentId) {
+    fn inspect_new_agent(&mut self, agent: &AgentId) {
         let may_bring_any = self.sets.all().next().is_some() || self.resync.was_ever_restored();
-        if self.is_resyncing() || (self.inspections.is_complete && may_bring_any) {
-            self.inspect(cx, agent, None);
+        if self.resync.is_under_way() || (self.inspections.is_complete && may_bring_any) {
+            self.inspections.request(self.copying, self.cx.now, agent, None);
         }
-        self.sets.on(agent).iter().for_each(|it| self.inspect(cx, agent, Some(&it.label)));
-    }
-
-    /// Asks for an inspection. For a `waiting` set, one that has been sent already will not do.
-    pub(super) fn inspect(&mut self, cx: &Context, agent: &AgentId, waiting: Option<&InstanceId>) {
-        let known = self.inspections.agents.get_mut(agent);
-        let Some(open) = known.map(|it| it.open.get_or_insert_default()) else { return };
-        if let Some(label) = waiting {
-            open.waiting.insert(label.clone());
-            open.sent = None;
-            self.copying.wake(label.clone());
-        }
-        self.open_channel(cx, agent);
-    }
-
-    /// Has `agent` inspected from now on, whether it has volumes or not.
-    pub(super) fn inspect_regularly(&mut self, cx: &Context, agent: &AgentId) {
-        let known = self.inspections.agents.get_mut(agent);
-        if known.is_some_and(|it| !std::mem::replace(&mut it.is_regular, true)) {
-            self.inspect(cx, agent, None);
-        }
+        self.sets.on(agent).iter().for_each(|it| {
+            self.inspections.request(self.copying, self.cx.now, agent, Some(&it.label))
+        });
     }
 
     /// Renews the descriptions of the sets in use too, so that a copy from earlier in the same run shows as outdated.
-    pub(super) fn inspect_again(&mut self, cx: &mut Context, agent: &AgentId) {
-        self.inspect(cx, agent, None);
+    pub(super) fn inspect_again(&mut self, agent: &AgentId) {
+        self.inspections.request(self.copying, self.cx.now, agent, None);
         let known = self.inspections.agents.get_mut(agent);
-        let Some(known) = known.filter(|it| it.has_answered && it.renewal_due <= cx.now) else {
+        let Some(known) = known.filter(|it| it.has_answered && it.renewal_due <= self.cx.now)
+        else {
             return;
         };
         let sets = u32::try_from(self.sets.labels().len()).unwrap_or(u32::MAX);
-        known.renewal_due = cx.now + INTERVAL.max(RENEWAL_PER_SET * sets);
+        known.renewal_due = self.cx.now + INTERVAL.max(RENEWAL_PER_SET * sets);
         for set in self.sets.on(agent) {
             let is_in_use = self.inventory.attachment(&set).is_some_and(Attachment::has_task);
             if is_in_use && set.doubt().is_none() && set.disk.twin.is_none() {
-                self.describe_anew(cx, Arc::unwrap_or_clone(set));
+                self.store().renew_description(Arc::unwrap_or_clone(set));
             }
         }
     }
@@ -165,11 +188,8 @@ impl Volumes {
             let folder = set.folder.as_ref().filter(|it| it.must_exist())?;
             Some((set.volumes.first()?.id.clone(), folder.path.clone()))
         });
-        let inspection = Inspection {
-            id: self.env.entropy.next_u64(),
-            writes,
-            host_paths: host_paths.collect(),
-        };
+        let inspection =
+            Inspection { id: self.entropy.next_u64(), writes, host_paths: host_paths.collect() };
         let made = own.iter().filter(|it| it.is_confirmed || it.disk.is_unverified);
         let sent = (inspection.clone(), made.map(|it| it.label.clone()).collect());
         self.inspections.agents.get_mut(agent)?.open.as_mut()?.sent = Some(sent);
@@ -180,12 +200,85 @@ impl Volumes {
         if set.disk.is_frozen() || set.disk.written == set.disk.revision {
             return Vec::new();
         }
-        let content = serde_json::json!(self.describe(set)).to_string();
+        let content = serde_json::json!(self.view().describe(set)).to_string();
         let (note, at_least) = (Note { revision: set.disk.revision, content }, set.disk.written);
         let ids = set.volumes.iter().map(|it| it.id.clone());
         ids.map(|volume| NoteWrite { volume, at_least, note: note.clone() }).collect()
     }
 
+    /// Takes the part of a report that concerns inspections.
+    pub(super) fn apply_disk_report(&mut self, agent: &AgentId, findings: &Findings) {
+        let Some(known) = self.inspections.agents.get_mut(agent) else { return };
+
+        let is_answered =
+            |open: &mut Open| open.sent.as_ref().is_some_and(|(sent, _)| sent.id == findings.id);
+        let Some(Open { sent: Some((_, asked)), .. }) = known.open.take_if(is_answered) else {
+            return;
+        };
+        let is_first = !std::mem::replace(&mut known.has_answered, true);
+        let is_regular = known.is_regular;
+        let room = self.note_fitness(agent, findings.fitness.as_ref());
+        if let Place::Agent(address) = &findings.place {
+            self.inventory.addresses.insert(agent.clone(), address.clone());
+        }
+        self.reconcile_disks(agent, &asked, findings);
+        if is_first {
+            self.snapshots().forget_vanished_copies(agent, findings);
+        }
+        self.promote_newest_sets();
+        self.note_answer(agent);
+        let sets = self.sets.on(agent);
+        let is_troubled = sets
+            .iter()
+            .any(|it| it.is_held() && (it.disk.fault.is_some() || it.disk.twin.is_some()));
+        if is_regular || !sets.is_empty() {
+            let interval = if sets.iter().any(|it| is_new_name(it)) {
+                NEW_INTERVAL
+            } else if is_troubled || (room == Room::Exhausted && !findings.repositories.is_empty())
+            {
+                SHORT_INTERVAL
+            } else {
+                INTERVAL
+            };
+            self.cx.timers.arm_by(self.cx.now + interval, Timer::Inspection(agent.clone()));
+        }
+        let labels = sets.iter().map(|it| &it.label).chain(&self.inspections.gated);
+        labels.for_each(|it| self.copying.wake(it.clone()));
+    }
+
+    /// Returns the room that `agent` has now.
+    fn note_fitness(&mut self, agent: &AgentId, fitness: Option<&Fitness>) -> Room {
+        let Fitness { obstacle, room } = fitness.cloned().unwrap_or_default();
+        if self.inventory.obstacles.get(agent) != obstacle.as_ref() {
+            match obstacle {
+                Some(obstacle) => self.inventory.obstacles.insert(agent.clone(), obstacle),
+                None => self.inventory.obstacles.remove(agent),
+            };
+        }
+        if let Some(known) = self.inspections.agents.get_mut(agent) {
+            let before = std::mem::replace(&mut known.fitness, fitness.cloned());
+            if known.is_regular && room > before.unwrap_or_default().room {
+                self.sets.labels().for_each(|it| self.copying.wake(it.clone()));
+            }
+        }
+        room
+    }
+}
+
+impl CopyHandler<'_> {
+    /// Asks for offers again when a set that has declined them becomes ready.
+    pub(super) fn review_gate(&mut self, label: &InstanceId) {
+        let awaited = self.sets.get(label).cloned().filter(|it| self.inventory.is_awaited(it));
+        if awaited.as_ref().is_some_and(|it| !self.view().is_ready(self.cx, it)) {
+            self.inspections.gated.insert(label.clone());
+            self.cx.timers.arm_by(self.cx.now + LAUNCH_TIMEOUT, Timer::Copies(label.clone()));
+        } else if self.inspections.gated.remove(label) && awaited.is_some() {
+            self.cx.want_offers();
+        }
+    }
+}
+
+impl View<'_> {
     fn describe(&self, set: &VolumeSet) -> Description {
         Description {
             framework: self.env.framework.clone(),
@@ -220,93 +313,17 @@ impl Volumes {
         }
     }
 
-    /// Has the description of a set written again.
-    pub(super) fn describe_anew(&mut self, cx: &mut Context, mut set: VolumeSet) {
-        if !set.disk.is_frozen() {
-            set.disk.revision = self.resync.next(set.disk.revision);
-        }
-        self.store(cx, set);
-    }
-
-    /// Takes the part of a report that concerns inspections.
-    pub(super) fn inspected(&mut self, cx: &mut Context, agent: &AgentId, findings: &Findings) {
-        let Some(known) = self.inspections.agents.get_mut(agent) else { return };
-
-        let is_answered =
-            |it: &mut Open| it.sent.as_ref().is_some_and(|(it, _)| it.id == findings.id);
-        let Some(Open { sent: Some((_, asked)), .. }) = known.open.take_if(is_answered) else {
-            return;
-        };
-        let is_first = !std::mem::replace(&mut known.has_answered, true);
-        let is_regular = known.is_regular;
-        let room = self.note_fitness(agent, findings.fitness.as_ref());
-        if let Place::Agent(address) = &findings.place {
-            self.inventory.addresses.insert(agent.clone(), address.clone());
-        }
-        self.reconcile_disks(cx, agent, &asked, findings);
-        if is_first {
-            self.forget_vanished_copies(cx, agent, findings);
-        }
-        self.promote_newest_sets(cx);
-        self.note_answer(cx, agent);
-        let sets = self.sets.on(agent);
-        let is_troubled = sets
-            .iter()
-            .any(|it| it.is_held() && (it.disk.fault.is_some() || it.disk.twin.is_some()));
-        if is_regular || !sets.is_empty() {
-            let interval = if sets.iter().any(|it| is_new_name(it)) {
-                NEW_INTERVAL
-            } else if is_troubled || (room == Room::Exhausted && !findings.repositories.is_empty())
-            {
-                SHORT_INTERVAL
-            } else {
-                INTERVAL
-            };
-            cx.timers.arm_by(cx.now + interval, Timer::Inspection(agent.clone()));
-        }
-        let labels = sets.iter().map(|it| &it.label).chain(&self.inspections.gated);
-        labels.for_each(|it| self.copying.wake(it.clone()));
-    }
-
-    /// Returns the room that `agent` has now.
-    fn note_fitness(&mut self, agent: &AgentId, fitness: Option<&Fitness>) -> Room {
-        let Fitness { obstacle, room } = fitness.cloned().unwrap_or_default();
-        if self.inventory.obstacles.get(agent) != obstacle.as_ref() {
-            match obstacle {
-                Some(obstacle) => self.inventory.obstacles.insert(agent.clone(), obstacle),
-                None => self.inventory.obstacles.remove(agent),
-            };
-        }
-        if let Some(known) = self.inspections.agents.get_mut(agent) {
-            let before = std::mem::replace(&mut known.fitness, fitness.cloned());
-            if known.is_regular && room > before.unwrap_or_default().room {
-                self.sets.labels().for_each(|it| self.copying.wake(it.clone()));
-            }
-        }
-        room
-    }
-
     /// Whether an instance may start on `set` now.
     pub(super) fn is_ready(&self, cx: &Context, set: &VolumeSet) -> bool {
         let is_awaited = |it: &VolumeSet| self.inspections.is_awaited_by(it);
-        let may_answer = |it: &VolumeSet| self.silence_of(cx, &it.agent) < PATIENCE;
+        let may_answer =
+            |it: &VolumeSet| self.copying.channels.silence(cx, &it.agent) < LAUNCH_TIMEOUT;
         let replaced = set.lineage.replaces.as_ref().and_then(|it| self.sets.get(it));
-        let waits = self.is_resyncing()
+        let waits = self.resync.is_under_way()
             || (is_awaited(set) && (set.disk.written != Stamp::ZERO || may_answer(set)))
             || replaced.is_some_and(|it| is_awaited(it) && may_answer(it))
             || self.awaits_lease(set)
             || set.copies.holds_up_sync();
         !waits && set.doubt().is_none()
-    }
-
-    /// Asks for offers again when a set that has declined them becomes ready.
-    pub(super) fn review_gate(&mut self, cx: &mut Context, label: &InstanceId) {
-        let awaited = self.set(label).filter(|it| self.inventory.is_awaited(it));
-        if awaited.as_ref().is_some_and(|it| !self.is_ready(cx, it)) {
-            self.inspections.gated.insert(label.clone());
-            cx.timers.arm_by(cx.now + PATIENCE, Timer::Copies(label.clone()));
-        } else if self.inspections.gated.remove(label) && awaited.is_some() {
-            cx.want_offers();
-        }
     }
 }

@@ -1,6 +1,6 @@
 //! Follows the instances that have volumes of their own, and lets go of the volumes that would hold one back for nothing.
 //!
-//! **Invariant:** such a volume is deleted unasked only on its agent's word that it has no writes and no container.
+//! **Invariant:** such a volume is deleted unasked only once its agent reports no writes and no container.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,37 +8,25 @@ use std::sync::Arc;
 use model::content::messages::{Seeded, Writes};
 use model::{AgentId, AppId};
 use run_spec::RunSpec;
-use wire::volumes::Reason;
 
 use crate::own::Share;
-use crate::{Context, User, VolumeSet, Volumes};
+use crate::volumes::handlers::{UserHandler, View};
+use crate::{Context, User, VolumeSet};
 
-impl Volumes {
+impl UserHandler<'_> {
     /// Brings the users that stand for the instances of `app` up to date. `is_redefined` if all of them have changed.
-    pub(super) fn note_instances(
-        &mut self,
-        cx: &mut Context,
-        app: &AppId,
-        user: &User,
-        is_redefined: bool,
-    ) {
+    pub(super) fn note_instances(&mut self, app: &AppId, user: &User, is_redefined: bool) {
         let (before, now) = (
-            self.inventory.instance_users.get(app).cloned().unwrap_or_default(),
+            self.inventory.internal.instance_users.get(app).cloned().unwrap_or_default(),
             self.inventory.shares(app, user),
         );
         for (number, old) in before.iter().filter(|(number, _)| !now.contains_key(*number)) {
-            self.change_user(
-                cx,
-                app,
-                old,
-                User::default().instance(app, *number, Share::default()),
-            );
+            self.change_user(app, old, User::default().instance(app, *number, Share::default()));
         }
         for (number, share) in now {
             let old = before.get(&number);
             if is_redefined || old.is_none_or(|it| !share.is_that_of(it)) {
                 self.change_user(
-                    cx,
                     app,
                     &old.cloned().unwrap_or_default(),
                     user.instance(app, number, share),
@@ -51,19 +39,21 @@ impl Volumes {
         if user.waiting == 0 {
             self.creation.refused.remove(&(app.clone(), number));
         }
-        let all = self.inventory.instance_users.entry(app.clone()).or_default();
+        let all = self.inventory.internal.instance_users.entry(app.clone()).or_default();
         if user.has_mounts() {
             all.insert(number, Arc::new(user));
         } else {
             all.remove(&number);
         }
         if all.is_empty() {
-            self.inventory.instance_users.remove(app);
+            self.inventory.internal.instance_users.remove(app);
         }
     }
+}
 
-    /// The numbers of the instances of `app` that wait to start on their volumes on `agent`.
-    pub fn numbers_awaited_on(&self, app: &AppId, agent: &AgentId) -> BTreeSet<u32> {
+impl View<'_> {
+    /// See [`crate::Volumes::numbers_awaited_on`].
+    pub(super) fn numbers_awaited_on(&self, app: &AppId, agent: &AgentId) -> BTreeSet<u32> {
         let sets = self.sets.on(agent);
         let held = sets.iter().filter(|set| set.is_held() && set.agent == *agent);
         let users = held.filter_map(|set| self.inventory.instance_user(set.owner.path()?));
@@ -73,24 +63,8 @@ impl Volumes {
             .collect()
     }
 
-    /// An offer of `agent` has not suited `app`. Returns whether that is news for an instance that could have started there.
-    pub fn note_refusal(&mut self, cx: &Context, app: &RunSpec, agent: &AgentId) -> bool {
-        let is_ready = |number: &u32| {
-            self.inventory
-                .own_sets_of(app.id(), *number)
-                .iter()
-                .all(|set| set.is_mountable() && self.is_ready(cx, set))
-        };
-        let ready =
-            Vec::from_iter(self.numbers_awaited_on(app.id(), agent).into_iter().filter(is_ready));
-        let known = self.creation.refused.len();
-        self.creation.refused.extend(ready.into_iter().map(|number| (app.id().clone(), number)));
-        self.creation.refused.len() > known
-    }
-
-    /// The own volumes on `agent` that it has just `reported` as idle and unwritten, and whose instances are gone or cannot
-    /// start there. `takes` says whether the agent takes new tasks of a definition.
-    pub fn needless_sets(
+    /// See [`crate::Volumes::needless_sets`].
+    pub(super) fn needless_sets(
         &self,
         agent: &AgentId,
         reported: &[Seeded],
@@ -119,7 +93,7 @@ impl Volumes {
                 self.inventory.sets_named_in(spec).iter().any(|it| it.agent != *agent)
             } else {
                 !takes(spec)
-                    || self.agents.withholds(&app, agent)
+                    || self.env.agents.withholds(&app, agent)
                     || self.creation.refused.contains(&(app.clone(), number))
             };
             Some(is_stuck && self.inventory.own_sets_of(&app, number).iter().all(|it| is_blank(it)))
@@ -129,17 +103,8 @@ impl Volumes {
         sets
     }
 
-    /// Deletes one of those. Its instance gets a new one, if it needs any.
-    pub fn delete_needless(&mut self, cx: &mut Context, set: &VolumeSet) {
-        if let Some(instance) = set.owner.instance() {
-            self.creation.refused.remove(&instance);
-        }
-        self.delete(cx, &VolumeSet { is_given_up: true, ..set.clone() });
-    }
-
-    /// The own volumes that instances of `app` need not wait for, each with whether it is unwritten. Their agents are lost,
-    /// or take no new tasks. `takes` says whether an agent does, and `has_room` whether any but that one does.
-    pub fn stranded_sets(
+    /// See [`crate::Volumes::stranded_sets`].
+    pub(super) fn stranded_sets(
         &self,
         app: &AppId,
         is_unwritten: impl Fn(&VolumeSet) -> bool,
@@ -155,7 +120,8 @@ impl Volumes {
             by_number.entry(number).or_default().push(set);
         }
         let is_stranded = |number: &u32, sets: &[&Arc<VolumeSet>]| {
-            let user = self.inventory.instance_users.get(app).and_then(|it| it.get(number));
+            let user =
+                self.inventory.internal.instance_users.get(app).and_then(|it| it.get(number));
             let spec = user
                 .and_then(|it| it.definition.as_ref())
                 .map(|it| &it.spec)
@@ -178,17 +144,21 @@ impl Volumes {
         stranded.map(|set| (Arc::clone(set), is_unwritten(set))).collect()
     }
 
-    /// Takes one of those away from its instance.
-    pub fn leave_behind(&mut self, cx: &mut Context, set: &VolumeSet, is_unwritten: bool) {
-        if is_unwritten { self.give_up(cx, set) } else { self.keep(cx, set, Reason::Wiped) }
-    }
-
     /// Whether `set` is held, and nothing is about to change that.
     fn is_settled(&self, set: &VolumeSet) -> bool {
         set.is_held()
             && set.is_confirmed
             && set.copies.transfer.is_none()
             && set.doubt().is_none()
-            && !self.is_resyncing()
+            && !self.resync.is_under_way()
+    }
+
+    /// The numbers of the instances of `app` that wait for `agent`, and whose volumes are ready.
+    pub(super) fn numbers_ready_on(&self, cx: &Context, app: &AppId, agent: &AgentId) -> Vec<u32> {
+        let is_ready = |number: &u32| {
+            let sets = self.inventory.own_sets_of(app, *number);
+            sets.iter().all(|set| set.is_mountable() && self.is_ready(cx, set))
+        };
+        self.numbers_awaited_on(app, agent).into_iter().filter(is_ready).collect()
     }
 }

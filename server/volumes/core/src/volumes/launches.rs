@@ -4,16 +4,16 @@
 
 use std::sync::Arc;
 
-use matching::Placement;
-use matching::RejectReason;
+use matching::entropy::Entropy;
 use matching::offer::Offer;
-use model::{AgentId, InstanceId, Reservation, Resources, Scalar, VolumeId};
+use matching::{Placement, RejectReason};
+use model::{InstanceId, Reservation, Resources, Scalar, VolumeId};
 use proto::mesos::v1::offer::Operation;
 use run_spec::{RunSpec, VersionedRunSpec};
 
-use super::Volumes;
-use crate::reservation::{Reserved, SET_LABEL, reservation};
-use crate::{Attachment, Context, LocalVolume, VolumeSet};
+use crate::reservation::{Reserved, reservation};
+use crate::volumes::handlers::PlacementHandler;
+use crate::{LocalVolume, VolumeSet};
 
 /// What the launch of an instance with volumes needs.
 #[derive(Debug)]
@@ -25,64 +25,26 @@ pub struct Prepared {
     pub resources: Resources,
 }
 
-impl Volumes {
-    /// The sets whose first volume `agent` has `offered`, and on which a waiting instance may start.
-    pub fn awaited_in(
-        &self,
-        cx: &Context,
-        agent: &AgentId,
-        offered: &Resources,
-    ) -> impl Iterator<Item = &Arc<VolumeSet>> {
-        offered.volumes().filter_map(move |(kind, volume)| {
-            let set = self
-                .sets
-                .reserved_as(kind.label(SET_LABEL)?)
-                .find(|it| it.volumes.first().is_some_and(|it| it.id == volume.id))?;
-            let is_awaited = !set.owner.is_name()
-                && set.agent == *agent
-                && self.is_ready(cx, set)
-                && !set.copies.is_halted()
-                && self.inventory.attachment(set).is_some_and(Attachment::waits_for_launch);
-            is_awaited.then_some(set)
-        })
-    }
-
-    /// Fits an instance into its set, and into as much more of `left` as a changed definition needs. `None` if a volume of
-    /// the set is not in `left`.
-    pub fn place(
+impl PlacementHandler<'_> {
+    /// See [`crate::Volumes::prepare`].
+    pub(super) fn prepare(
         &mut self,
-        set: &VolumeSet,
-        definition: &VersionedRunSpec,
-        offer: &Offer,
-        left: &Resources,
-    ) -> Option<Result<Placement, Vec<RejectReason>>> {
-        let reserved = Some(Reserved::of(left, set));
-        let Reserved { volumes, rest } = reserved.filter(|it| it.has_all(&set.volumes))?;
-        let others = left.checked_sub(&volumes)?.checked_sub(&rest)?;
-        let room = others.checked_add(&rest.with_reservation(None)?)?;
-        Some(matching::place_at_home(definition, offer, &room, set.home(), &mut self.env.entropy))
-    }
-
-    /// Stores the set of an instance as `placement` makes it, for the run with the number `incarnation`.
-    pub fn prepare(
-        &mut self,
-        cx: &mut Context,
         (instance, incarnation): (&InstanceId, u64),
         spec: &RunSpec,
         offer: &Offer,
         placement: &Placement,
     ) -> Option<Prepared> {
-        self.protect_by_default(cx, &spec.id().into());
+        self.store().protect_by_default(&spec.id().into());
         let before = match self.inventory.of_instance(spec.id(), instance) {
             Some(set) => VolumeSet::clone(set),
             None => VolumeSet {
                 turn: self.sets.turn(),
-                ..VolumeSet::new(spec.id().into(), instance.clone(), offer, cx.wall)
+                ..VolumeSet::new(spec.id().into(), instance.clone(), offer, self.cx.wall)
             },
         };
         let (set, operations, resources) = self.reserve(before, spec, offer, placement)?;
         let volumes = set.volumes.clone();
-        self.store(cx, VolumeSet { incarnation, ..set });
+        self.store().put(VolumeSet { incarnation, ..set });
         Some(Prepared { volumes, operations, resources })
     }
 
@@ -114,7 +76,7 @@ impl Volumes {
                 id: VolumeId::generate(format_args!(
                     "{}#{name}#{}",
                     spec.id().safe_path(),
-                    self.env.entropy.random_uuid()
+                    self.entropy.random_uuid()
                 )),
                 name: name.to_owned(),
                 size: Scalar::ZERO,
@@ -133,4 +95,19 @@ impl Volumes {
         let (footprint, ports) = (spec.footprint(), placement.ports.clone());
         Some((VolumeSet { volumes, footprint, ports, ..before }, operations, resources))
     }
+}
+
+/// See [`crate::Volumes::place`].
+pub(super) fn place_in_set(
+    entropy: &mut Entropy,
+    set: &VolumeSet,
+    definition: &VersionedRunSpec,
+    offer: &Offer,
+    left: &Resources,
+) -> Option<Result<Placement, Vec<RejectReason>>> {
+    let reserved = Some(Reserved::of(left, set));
+    let Reserved { volumes, rest } = reserved.filter(|it| it.has_all(&set.volumes))?;
+    let others = left.checked_sub(&volumes)?.checked_sub(&rest)?;
+    let room = others.checked_add(&rest.with_reservation(None)?)?;
+    Some(matching::place_at_home(definition, offer, &room, set.home(), entropy))
 }

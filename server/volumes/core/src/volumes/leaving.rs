@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 use model::AppId;
 use run_spec::{RunSpec, Storage};
 
-use crate::{Context, Lineage, Owner, VolumeSet, Volumes};
+use crate::volumes::handlers::OwnershipHandler;
+use crate::{Owner, VolumeSet};
 
-impl Volumes {
-    /// Follows the apps and jobs of one change, each before and after it.
-    pub fn note_change(&mut self, cx: &mut Context, pairs: &[[Option<RunSpec>; 2]]) {
+impl OwnershipHandler<'_> {
+    /// See [`crate::Volumes::note_change`].
+    pub(super) fn note_change(&mut self, pairs: &[[Option<RunSpec>; 2]]) {
         let [before, after] = [0, 1].map(|side| {
             let specs = pairs.iter().filter_map(|it| it[side].as_ref());
             let volumes = specs.flat_map(|spec| spec.volumes().map(move |it| (spec.id(), it)));
@@ -28,38 +29,24 @@ impl Volumes {
         for (app, _, owner) in
             before.iter().filter(|(_, path, it)| taken.contains(path) && !kept.contains(it))
         {
-            self.note_left(cx, owner, app, true);
+            self.note_left(owner, app, true);
         }
         for (app, _, owner) in &after {
-            self.note_left(cx, owner, app, false);
+            self.note_left(owner, app, false);
         }
         for [old, new] in pairs {
             new.iter()
                 .filter(|it| it.follows_paths())
-                .for_each(|new| self.leave_ruled_out(cx, old.as_ref(), new));
+                .for_each(|new| self.leave_ruled_out(old.as_ref(), new));
         }
     }
 
-    pub(super) fn note_left(
-        &mut self,
-        cx: &mut Context,
-        owner: &Owner,
-        app: &AppId,
-        is_left: bool,
-    ) {
+    pub(super) fn note_left(&mut self, owner: &Owner, app: &AppId, is_left: bool) {
         let held =
             self.inventory.held_by(owner).filter(|it| it.lineage.left_by.contains(app) != is_left);
         let Some(mut set) = held.map(|it| VolumeSet::clone(it)) else { return };
         set.lineage.left_by.retain(|it| it != app);
         set.lineage.left_by.extend(is_left.then(|| app.clone()));
-        self.store(cx, set);
-    }
-
-    /// Whether the disk says that an app has left `set`, which by the records still uses it.
-    pub(super) fn has_been_left(&self, set: &VolumeSet, on_disk: &Lineage) -> bool {
-        on_disk.left_by.difference(&set.lineage.left_by).any(|app| {
-            self.inventory.used_by(app).contains(&set.owner)
-                || set.folder.iter().any(|it| it.writers.contains(app))
-        })
+        self.store().put(set);
     }
 }

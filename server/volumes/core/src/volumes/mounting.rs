@@ -11,45 +11,46 @@ use model::{AgentId, AppId, Scalar, TaskId, VolumePath};
 use run_spec::{Mount, RunSpec};
 
 use crate::parts::app_of_task;
-use crate::{Context, Event, LocalVolume, Presence, User, VolumeSet, Volumes, own};
+use crate::volumes::handlers::{UserHandler, View};
+use crate::{Context, LocalVolume, Presence, User, VolumeSet, own};
 
-impl Volumes {
-    /// An app or a job is like this now. It may have no mounts any more.
-    pub fn note_user(&mut self, cx: &mut Context, id: &AppId, user: User) {
+impl UserHandler<'_> {
+    /// See [`crate::Volumes::note_user`].
+    pub(super) fn note_user(&mut self, id: &AppId, user: User) {
         let user = User { host_paths: self.affinities.host_paths_of(id), ..user };
         let old = self.inventory.users.get(id).cloned().unwrap_or_default();
         let is_redefined = (&old.definition, &old.earlier, &old.synced)
             != (&user.definition, &user.earlier, &user.synced);
-        self.note_instances(cx, id, &user, is_redefined);
+        self.note_instances(id, &user, is_redefined);
         if old.replicas.awaits_adoption != user.replicas.awaits_adoption {
-            self.creation.due.extend(self.inventory.own_paths(id));
+            self.pending.names.extend(self.inventory.own_paths(id));
         }
         if *old != user {
-            self.change_user(cx, id, &old, user);
+            self.change_user(id, &old, user);
         }
     }
 
-    pub(super) fn change_user(&mut self, cx: &mut Context, id: &AppId, old: &User, user: User) {
+    pub(super) fn change_user(&mut self, id: &AppId, old: &User, user: User) {
         for mount in user.mounts() {
             let is_named_there = |app: &AppId| {
                 self.apps.get(app).is_some_and(|it| it.spec.mounts_by_name(&mount.name))
             };
             if let Some(app) = mount.app(id).filter(is_named_there) {
-                self.store_alias(cx, &app);
+                self.store().put_alias(&app);
             }
         }
         let mounts = old.mounts().chain(user.mounts());
         let owners = BTreeSet::from_iter(mounts.filter_map(|it| self.inventory.owner_of(id, it)));
         let sets = owners.iter().filter_map(|it| self.inventory.held_by(it).cloned());
-        let sets = Vec::from_iter(sets.map(|it| (self.has_task(&it), it)));
+        let sets = Vec::from_iter(sets.map(|it| (self.inventory.has_task(&it), it)));
         let is_new_wait = user.waiting > old.waiting
             || (user.waiting > 0
                 && (&user.definition, &user.host_paths) != (&old.definition, &old.host_paths));
         let has_lost_task = user.tasks.len() < old.tasks.len();
-        if has_lost_task && self.has_renamed_volume(id, old) {
-            cx.want_offers();
+        if has_lost_task && self.view().has_renamed_volume(id, old) {
+            self.cx.want_offers();
         }
-        // A new leader hears of every user for the first time, which adds no mount.
+        // To a new leader every user is new, which does not count as adding a mount.
         let present = user
             .definition
             .iter()
@@ -62,32 +63,30 @@ impl Volumes {
             Some(number) => self.index_instance(id, number, user),
             None => self.index_user(id, old, user),
         }
-        self.creation.due.extend(owners.iter().filter_map(|it| it.path().cloned()));
+        self.pending.names.extend(owners.iter().filter_map(|it| it.path().cloned()));
         for (had_task, set) in sets {
             self.copying.wake(set.label.clone());
             if is_new_wait {
-                self.inspect(cx, &set.agent, Some(&set.label));
+                self.inspections.request(self.copying, self.cx.now, &set.agent, Some(&set.label));
             }
             if has_lost_task && self.inventory.is_awaited(&set) {
-                cx.want_offers();
+                self.cx.want_offers();
             }
             if has_lost_task && set.owner.is_name() && set.footprint != [Scalar::ZERO; 3] {
                 // What was reserved for the task from before the conversion can be given back.
-                self.scan_offers(cx);
+                self.pending.scan_offers(self.cx);
             }
-            if !had_task && self.has_task(&set) {
-                self.store(
-                    cx,
-                    VolumeSet { incarnation: set.incarnation + 1, ..VolumeSet::clone(&set) },
-                );
+            if !had_task && self.inventory.has_task(&set) {
+                self.store()
+                    .put(VolumeSet { incarnation: set.incarnation + 1, ..VolumeSet::clone(&set) });
             }
         }
-        added.iter().for_each(|it| self.protect_like_linked(cx, it));
-        synced.iter().for_each(|it| self.save_before_sync(cx, it));
+        added.iter().for_each(|it| self.store().protect_like_linked(it));
+        synced.iter().for_each(|it| self.snapshots().save_before_sync(it));
     }
 
     fn index_user(&mut self, id: &AppId, old: &User, new: User) {
-        let by_name = &mut self.inventory.by_name;
+        let by_name = &mut self.inventory.internal.by_name;
         for path in old.mounts().filter_map(|it| it.path(id)) {
             if by_name.get_mut(&path).is_some_and(|it| it.remove(id).is_some() && it.is_empty()) {
                 by_name.remove(&path);
@@ -96,7 +95,7 @@ impl Volumes {
         for path in new.mounts().filter_map(|it| it.path(id)) {
             by_name.entry(path).or_default().insert(id.clone());
         }
-        self.ending.note_user(id, new.definition.is_none() && !new.tasks.is_empty());
+        self.apps.ending.note_user(id, new.definition.is_none() && !new.tasks.is_empty());
         if new.has_mounts() || new.specs().any(|it| it.has_own_copies() || it.follows_paths()) {
             self.inventory.users.insert(id.clone(), Arc::new(new));
         } else {
@@ -104,30 +103,28 @@ impl Volumes {
         }
     }
 
-    /// A task without an instance is alive on `agent`, or no longer. Nobody knows which volumes of its group it has.
-    pub fn note_stray(&mut self, cx: &mut Context, task: &TaskId, agent: Option<&AgentId>) {
+    /// See [`crate::Volumes::note_stray`].
+    pub(super) fn note_stray(&mut self, task: &TaskId, agent: Option<&AgentId>) {
         if let Some(agent) = agent {
-            self.ending.add_stray(task, agent);
+            self.apps.ending.add_stray(task, agent);
         } else if self
+            .apps
             .ending
             .remove_stray(task)
-            .is_some_and(|it| !self.awaiting(&it).is_empty() || self.is_tied(task))
+            .is_some_and(|it| !self.view().awaiting(&it).is_empty() || self.has_host_affinity(task))
         {
-            cx.want_offers();
+            self.cx.want_offers();
         }
     }
 
-    fn is_tied(&self, task: &TaskId) -> bool {
+    fn has_host_affinity(&self, task: &TaskId) -> bool {
         app_of_task(task).is_some_and(|it| self.inventory.tied_host(&it).is_some())
     }
+}
 
-    /// Whether a task of `app` that was given up is still ending on `agent`.
-    pub fn has_stray(&self, app: &AppId, agent: &AgentId) -> bool {
-        self.ending.strays_on(agent).any(|it| it == *app)
-    }
-
-    /// The volumes that `spec` names, and those of its instance with `number`, if a task may start on them on `agent` now.
-    pub fn mounted_for(
+impl View<'_> {
+    /// See [`crate::Volumes::mounted_for`].
+    pub(super) fn mounted_for(
         &self,
         cx: &Context,
         spec: &RunSpec,
@@ -185,13 +182,14 @@ impl Volumes {
             })
         };
         let mut destroyed = self
+            .apps
             .ending
             .destroyed_users()
             .iter()
             .filter_map(|id| self.inventory.users.get_key_value(id));
         self.inventory.users_of(&set.owner).iter().any(is_in_the_way)
             || destroyed.any(had_old_name)
-            || self.ending.strays_on(&set.agent).any(|app| app.parent() == spec.id().parent())
+            || self.apps.ending.strays_on(&set.agent).any(|app| app.parent() == spec.id().parent())
     }
 
     /// Whether a destroyed user has mounted a name that has no volume any more, since that goes by another name now.
@@ -200,15 +198,9 @@ impl Volumes {
         user.definition.is_none() && owners.any(|owner| self.inventory.held_by(owner).is_none())
     }
 
-    /// The users that wait to start on `agent`, and can start nowhere else.
-    pub fn awaiting(&self, agent: &AgentId) -> Vec<AppId> {
+    /// See [`crate::Volumes::awaiting`].
+    pub(super) fn awaiting(&self, agent: &AgentId) -> Vec<AppId> {
         let users = self.users_on(agent).into_iter();
         users.filter(|(_, it)| it.waiting > 0).map(|((id, _), _)| id).collect()
-    }
-
-    pub(super) fn evict_users(&mut self, cx: &mut Context, set: &VolumeSet) {
-        let users = self.inventory.users_of(&set.owner).into_iter();
-        let there = users.filter(|(_, it)| !it.is_job && it.tasks_on(&set.agent).next().is_some());
-        cx.emit_all(there.map(|(id, it)| Event::Evict(id.clone(), set.agent.clone(), it.number())));
     }
 }

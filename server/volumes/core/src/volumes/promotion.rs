@@ -2,36 +2,26 @@
 
 use std::sync::Arc;
 
+use model::AppId;
 use wire::volumes::Reason;
 
 use crate::copies::{Copies, Series};
-use crate::{Conflict, Context, Lifecycle, Lineage, Owner, VolumeSet, Volumes};
+use crate::set::new_label;
+use crate::volumes::handlers::DiskHandler;
+use crate::{Conflict, Lifecycle, Owner, VolumeSet};
 
-impl Volumes {
-    /// The lineage of a set that takes the place of `replaced`.
-    pub(super) fn successor_of(&self, replaced: &VolumeSet) -> Lineage {
-        let line = self.inventory.of(&replaced.owner).filter(|it| it.line() == replaced.line());
-        let listed = replaced.copies.series.as_ref().map(|it| it.generation);
-        let highest = line.map(|it| it.lineage.generation).chain(listed).max().unwrap_or_default();
-        Lineage {
-            line: Some(replaced.line().clone()),
-            generation: self.resync.next(highest),
-            replaces: Some(replaced.label.clone()),
-            ..Lineage::default()
-        }
-    }
-
-    pub(super) fn promote_newest_sets(&mut self, cx: &mut Context) {
+impl DiskHandler<'_> {
+    pub(super) fn promote_newest_sets(&mut self) {
         while let Some(owner) = self.resync.next_unsettled() {
-            while self.follow_line(cx, &owner)
-                || self.settle_claim(cx, &owner)
-                || self.undo_destruction(cx, &owner)
+            while self.follow_line(&owner)
+                || self.resolve_claim(&owner)
+                || self.undo_destruction(&owner)
             {}
         }
     }
 
     /// Replaces or marks one held set that is not the last of its line. Returns whether there was one.
-    fn follow_line(&mut self, cx: &mut Context, owner: &Owner) -> bool {
+    fn follow_line(&mut self, owner: &Owner) -> bool {
         let all = Vec::from_iter(self.inventory.of(owner).cloned());
         for held in all.iter().filter(|it| it.is_held() && it.copies.transfer.is_none()) {
             let later = all.iter().filter(|it| {
@@ -39,15 +29,15 @@ impl Volumes {
             });
             let Some(last) = later.max_by_key(|it| it.lineage.generation) else { continue };
             if last.is_held() {
-                self.step_down(cx, held, last);
-            } else if self.can_serve(last)
+                self.demote(held, last);
+            } else if self.is_promotable(last)
                 && (is_claimed(last) || last.reason().is_some_and(Reason::is_removal))
             {
-                self.instate(cx, last, Some(held));
+                self.promote(last, Some(held));
             } else if held.disk.conflict.is_none() {
                 let mut marked = VolumeSet::clone(held);
                 marked.disk.conflict = Some(Conflict::Superseded(Reason::Lost));
-                self.store(cx, marked);
+                self.store().put(marked);
             } else {
                 continue;
             }
@@ -57,7 +47,7 @@ impl Volumes {
     }
 
     /// Finds the place of one set that had belonged to `app`. One without a place waits for a deployment or a person.
-    fn settle_claim(&mut self, cx: &mut Context, owner: &Owner) -> bool {
+    fn resolve_claim(&mut self, owner: &Owner) -> bool {
         let mut all = Vec::from_iter(self.inventory.of(owner).cloned());
         all.sort_by_key(|it| it.created_at);
         // An app that was wiped, or destroyed and created again, has gone on in a new line.
@@ -70,17 +60,17 @@ impl Volumes {
                     Some(Reason::Wiped | Reason::Destroyed | Reason::Omitted | Reason::Found)
                 )
         };
-        let has_vacancy = self.has_vacancy(owner);
+        let has_vacancy = self.view().has_vacancy(owner);
         for claimed in all.iter().filter(|it| is_claimed(it)) {
             let mut line = all.iter().filter(|it| it.line() == claimed.line());
             let ended = all.iter().find(has_ended);
             if line.clone().any(|it| it.lineage.generation > claimed.lineage.generation) {
-                self.keep(cx, &without_snapshots(claimed), Reason::Lost);
-            } else if self.can_serve(claimed)
+                self.store().keep(&without_snapshots(claimed), Reason::Lost);
+            } else if self.is_promotable(claimed)
                 && !line.any(|it| it.is_held())
                 && (ended.is_some() || has_vacancy)
             {
-                self.instate(cx, claimed, ended);
+                self.promote(claimed, ended);
             } else {
                 continue;
             }
@@ -90,7 +80,7 @@ impl Volumes {
     }
 
     /// The restore has brought back an app that was destroyed since, and so it gets its data back as in a rollback.
-    fn undo_destruction(&mut self, cx: &mut Context, owner: &Owner) -> bool {
+    fn undo_destruction(&mut self, owner: &Owner) -> bool {
         let was_removed = |set: &&Arc<VolumeSet>| matches!(set.disk.conflict, Some(Conflict::Superseded(reason)) if reason.is_removal());
         let found = self.inventory.of(owner).find(was_removed).cloned();
         let Some(mut set) = found.map(Arc::unwrap_or_clone) else { return false };
@@ -99,11 +89,11 @@ impl Volumes {
             .of(owner)
             .all(|it| it.line() != set.line() || it.lineage.generation <= set.lineage.generation);
         set.disk.conflict = (!is_last).then_some(Conflict::Superseded(Reason::Lost));
-        self.store(cx, set);
+        self.store().put(set);
         true
     }
 
-    fn can_serve(&self, set: &VolumeSet) -> bool {
+    fn is_promotable(&self, set: &VolumeSet) -> bool {
         !set.disk.is_unverified
             && set
                 .owner
@@ -111,9 +101,9 @@ impl Volumes {
                 .is_none_or(|app| self.apps.get(app).is_some_and(|it| set.suits(&it.spec)))
     }
 
-    fn instate(&mut self, cx: &mut Context, kept: &VolumeSet, replaced: Option<&Arc<VolumeSet>>) {
+    fn promote(&mut self, kept: &VolumeSet, replaced: Option<&Arc<VolumeSet>>) {
         tracing::info!("{} goes on with the volumes that were found on {}", kept.owner, kept.host);
-        let instance = self.new_label(cx, &kept.owner);
+        let instance = new_label(self.entropy, self.cx.wall, &kept.owner);
         let mut set = VolumeSet {
             instance,
             lifecycle: Lifecycle::Held,
@@ -127,18 +117,18 @@ impl Volumes {
         if let Some(known) = replaced.and_then(|it| shared_series(it, kept)) {
             let is_offsite = kept.copies.series.iter().any(Series::is_offsite);
             Arc::make_mut(&mut set.copies).series = Some(known.clone());
-            self.doubt_snapshots(&mut set, is_offsite);
+            self.view().require_listing(&mut set, is_offsite);
         }
         if let Some(inherited) = replaced.and_then(|it| it.copies.inherited.clone()) {
             Arc::make_mut(&mut set.copies).inherited = Some(inherited);
         }
         // In this order, a failover in between cannot leave the app with neither.
-        self.store(cx, set);
-        replaced.into_iter().for_each(|it| self.step_down(cx, it, kept));
+        self.store().put(set);
+        replaced.into_iter().for_each(|it| self.demote(it, kept));
     }
 
     /// A disk that was never told of its successor may have writes which that lacks.
-    fn step_down(&mut self, cx: &mut Context, held: &VolumeSet, successor: &VolumeSet) {
+    fn demote(&mut self, held: &VolumeSet, successor: &VolumeSet) {
         let is_shared = shared_series(held, successor).is_some();
         let set = if is_shared { without_snapshots(held) } else { held.clone() };
         let reason = match given_up(held) {
@@ -146,8 +136,14 @@ impl Volumes {
             Some(Reason::Destroyed | Reason::Omitted) => Reason::Found,
             reason => reason.unwrap_or(Reason::Lost),
         };
-        self.keep(cx, &set, reason);
-        self.decommission(cx, &held.instance);
+        self.store().keep(&set, reason);
+        self.store().decommission(&held.instance);
+    }
+
+    /// Tries again to resolve the conflicts of the sets of `app`, whose definition has changed.
+    pub(super) fn resolve_conflicts(&mut self, app: &AppId) {
+        self.resync.unsettle([app.into()]);
+        self.promote_newest_sets();
     }
 }
 

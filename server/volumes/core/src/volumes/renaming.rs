@@ -9,7 +9,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use wire::volumes::Protection;
 
-use crate::{Context, Inventory, Owner, VolumeSet, Volumes};
+use crate::set::new_label;
+use crate::volumes::handlers::OwnershipHandler;
+use crate::{Inventory, Owner, VolumeSet};
 
 /// Both are named volumes, or both are apps.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -21,38 +23,40 @@ pub struct Rename {
 impl Inventory {
     /// Whether `from` has data that can get the new name now, and `to` has none.
     ///
-    /// A transfer fills a volume of the old name. The new description of a doubted volume would outrank what its disk knows.
+    /// A transfer fills a volume of the old name. A volume that disagrees with its disk would get a new description that overwrites the evidence there.
     pub fn can_rename(&self, Rename { from, to }: &Rename) -> bool {
-        let is_calm = |set: &Arc<VolumeSet>| set.copies.transfer.is_none() && set.doubt().is_none();
+        let is_stable =
+            |set: &Arc<VolumeSet>| set.copies.transfer.is_none() && set.doubt().is_none();
         self.held_by(from).is_some()
             && self.held_by(to).is_none()
-            && self.of(from).filter(|set| set.is_held()).all(is_calm)
+            && self.of(from).filter(|set| set.is_held()).all(is_stable)
     }
 }
 
-impl Volumes {
-    /// Carries out a rename that [`Inventory::can_rename`] has accepted, or what is left of it.
-    pub fn rename(&mut self, cx: &mut Context, Rename { from, to }: &Rename) {
+impl OwnershipHandler<'_> {
+    /// See [`crate::Volumes::rename`].
+    pub(super) fn rename(&mut self, Rename { from, to }: &Rename) {
         let held = Vec::from_iter(self.inventory.of(from).filter(|set| set.is_held()).cloned());
         if held.is_empty() {
             return;
         }
         tracing::info!("the data of {from} belongs to {to} from now on");
-        self.store_protection(cx, to, self.inventory.protection_of(from));
+        let protection = self.inventory.protection_of(from);
+        self.store().put_protection(to, protection);
         for set in held {
             let mut set = Arc::unwrap_or_clone(set);
-            (set.owner, set.instance) = (to.clone(), self.new_label(cx, to));
+            (set.owner, set.instance) = (to.clone(), new_label(self.entropy, self.cx.wall, to));
             set.lineage.note_rename(from, to);
             set.lineage.left_by.clear();
             if let Some(path) = to.path() {
                 set.volumes.iter_mut().for_each(|volume| volume.name = path.name().to_owned());
             }
-            self.store(cx, set);
+            self.store().put(set);
         }
-        self.store_protection(cx, from, Protection::default());
+        self.store().put_protection(from, Protection::default());
         if let Some(path) = from.path() {
-            self.store_request(cx, path, None);
+            self.store().put_request(path, None);
         }
-        self.announce(cx, to);
+        self.store().notify_users(to);
     }
 }

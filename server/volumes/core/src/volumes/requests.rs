@@ -7,26 +7,21 @@ use model::{InstanceId, Scalar, Timestamp, VolumePath};
 use run_spec::RunSpec;
 use wire::volumes::{Doubt, Reason};
 
+use super::creation::lacks;
+use crate::set::new_label;
+use crate::volumes::handlers::OwnershipHandler;
 use crate::{
-    Context, CopyRefusal, Disk, Lifecycle, Lineage, LocalVolume, NewVolume, Owner, Refusal,
-    VolumeChange, VolumeRefusal, VolumeSet, Volumes, records,
+    CopyRefusal, Disk, Lifecycle, Lineage, LocalVolume, NewVolume, Owner, Refusal, VolumeChange,
+    VolumeRefusal, VolumeSet, records,
 };
 
-impl Volumes {
-    /// Changes the volume with this uuid, and the others of its set.
-    ///
-    /// # Errors
-    /// If that is refused; nothing has changed then.
-    pub fn change(
-        &mut self,
-        cx: &mut Context,
-        uuid: &str,
-        change: VolumeChange,
-    ) -> Result<(), Refusal> {
+impl OwnershipHandler<'_> {
+    /// See [`crate::Volumes::change`].
+    pub(super) fn change(&mut self, uuid: &str, change: VolumeChange) -> Result<(), Refusal> {
         let (unknown, path) =
             (|| VolumeRefusal::Unknown(uuid.to_owned()), VolumePath::parse(uuid).ok());
         let Some(set) = self.inventory.with_uuid(uuid).cloned() else {
-            return self.change_unplaced(cx, &path.ok_or_else(unknown)?, change);
+            return self.change_unplaced(&path.ok_or_else(unknown)?, change);
         };
         if let Some(name) = set.owner.path().filter(|_| set.is_held()) {
             self.check_host_change(name, &change)?;
@@ -34,28 +29,28 @@ impl Volumes {
         match (change, set.lifecycle) {
             (_, Lifecycle::Incoming) => Err(unknown())?,
             (VolumeChange::Create(wanted), _) => {
-                self.request(cx, &path.ok_or_else(unknown)?, wanted)?
+                self.request_volume(&path.ok_or_else(unknown)?, wanted)?
             }
             (VolumeChange::Protect(protection), _) => {
-                self.protect_owner(cx, &set.owner, protection)
+                self.store().protect_owner(&set.owner, protection)
             }
-            (VolumeChange::Copy(change), _) => self.change_copy(cx, &set, uuid, change)?,
-            (VolumeChange::Accept, _) => self.accept(cx, &set)?,
+            (VolumeChange::Copy(change), _) => self.copies().change_copy(&set, uuid, change)?,
+            (VolumeChange::Accept, _) => self.accept(&set)?,
             (VolumeChange::Wipe, Lifecycle::Held) if set.folder.is_some() => {
-                self.go_on_without(cx, &set)
+                self.wipe_host_volume(&set)
             }
             (VolumeChange::Wipe, Lifecycle::Held) if set.owner.instance().is_some() => {
-                self.keep(cx, &set, Reason::Wiped)
+                self.store().keep(&set, Reason::Wiped)
             }
             (VolumeChange::Wipe, Lifecycle::Held) if let Some(path) = set.owner.path() => {
                 let (size, role) = (set.whole_size(), set.role.clone());
-                self.store_request(cx, path, Some(NewVolume::new(size, None, role)));
-                self.keep(cx, &set, Reason::Wiped);
+                self.store().put_request(path, Some(NewVolume::new(size, None, role)));
+                self.store().keep(&set, Reason::Wiped);
             }
-            (VolumeChange::Wipe, _) => self.wipe(cx, &set.instance),
+            (VolumeChange::Wipe, _) => self.wipe(&set.instance),
             (VolumeChange::Delete, Lifecycle::Held) if let Some(path) = set.owner.path() => {
-                self.withdraw(cx, path)?;
-                self.keep(cx, &set, Reason::Destroyed);
+                self.withdraw(path)?;
+                self.store().keep(&set, Reason::Destroyed);
             }
             // A repeated request completes what a failover has interrupted.
             (VolumeChange::Give { to, replace: Some(other) }, Lifecycle::Held)
@@ -67,33 +62,30 @@ impl Volumes {
                     .filter(|it| it.owner == to && it.label != set.label);
                 let other = other.cloned().ok_or_else(|| held(&to))?;
                 if other.is_held() {
-                    self.keep(cx, &other, Reason::Replaced);
+                    self.store().keep(&other, Reason::Replaced);
                 }
             }
             (_, Lifecycle::Held) => Err(held(&set.owner))?,
-            (VolumeChange::Delete, _) => self.delete(cx, &set),
+            (VolumeChange::Delete, _) => self.store().delete(&set),
             (VolumeChange::Give { .. }, Lifecycle::Deleting { .. }) => {
                 Err(VolumeRefusal::Deleting)?
             }
             (VolumeChange::Give { to, replace }, Lifecycle::Kept { .. }) => {
-                self.give(cx, set, uuid, to, replace)?
+                self.give(set, uuid, to, replace)?
             }
         }
         Ok(())
     }
 
-    fn change_unplaced(
-        &mut self,
-        cx: &mut Context,
-        path: &VolumePath,
-        change: VolumeChange,
-    ) -> Result<(), Refusal> {
+    fn change_unplaced(&mut self, path: &VolumePath, change: VolumeChange) -> Result<(), Refusal> {
         self.check_host_change(path, &change)?;
         match change {
-            VolumeChange::Create(wanted) => self.request(cx, path, wanted)?,
+            VolumeChange::Create(wanted) => self.request_volume(path, wanted)?,
             _ if !self.inventory.has_name(path) => Err(VolumeRefusal::Unknown(path.to_string()))?,
-            VolumeChange::Protect(protection) => self.protect_owner(cx, &path.into(), protection),
-            VolumeChange::Delete => self.withdraw(cx, path)?,
+            VolumeChange::Protect(protection) => {
+                self.store().protect_owner(&path.into(), protection)
+            }
+            VolumeChange::Delete => self.withdraw(path)?,
             VolumeChange::Wipe
             | VolumeChange::Give { .. }
             | VolumeChange::Accept
@@ -103,25 +95,25 @@ impl Volumes {
     }
 
     /// Sees to it that nothing makes a named volume again.
-    fn withdraw(&mut self, cx: &mut Context, path: &VolumePath) -> Result<(), VolumeRefusal> {
+    fn withdraw(&mut self, path: &VolumePath) -> Result<(), VolumeRefusal> {
         let users =
             Vec::from_iter(self.inventory.users_of(&path.into()).iter().map(|(it, _)| it.as_str()));
         if !users.is_empty() {
             return Err(VolumeRefusal::Mounted(path.clone(), users.join(", ")));
         }
-        self.store_request(cx, path, None);
+        self.store().put_request(path, None);
         Ok(())
     }
 
-    /// Ends an instance for good, and keeps its volumes.
-    pub fn wipe(&mut self, cx: &mut Context, instance: &InstanceId) {
-        if let Some(set) = self.set_of(instance).filter(|it| it.is_held()) {
-            self.keep(cx, &set, Reason::Wiped);
+    /// See [`crate::Volumes::wipe`].
+    pub(super) fn wipe(&mut self, instance: &InstanceId) {
+        if let Some(set) = self.inventory.set_of(instance).filter(|it| it.is_held()) {
+            self.store().keep(&set, Reason::Wiped);
         }
-        self.decommission(cx, instance);
+        self.store().decommission(instance);
     }
 
-    fn accept(&mut self, cx: &mut Context, set: &VolumeSet) -> Result<(), VolumeRefusal> {
+    fn accept(&mut self, set: &VolumeSet) -> Result<(), VolumeRefusal> {
         let has_only_twin = set.disk.twin.is_some()
             && (set.disk.fault.is_some() || !self.inspections.agents.contains_key(&set.agent));
         let is_behind = matches!(set.doubt(), Some(Doubt::Outdated | Doubt::Superseded))
@@ -135,20 +127,21 @@ impl Volumes {
         );
         let disk =
             Disk { written: Stamp::ZERO, conflict: None, awaits_agents: false, ..set.disk.clone() };
-        self.store(cx, VolumeSet { lineage: self.successor_of(set), disk, ..set.clone() });
+        let lineage = self.view().successor_of(set);
+        self.store().put(VolumeSet { lineage, disk, ..set.clone() });
         Ok(())
     }
 
     /// A set that comes back to its app goes on in its line. One that is used beside that line begins a new one.
-    fn lineage_of_gift(
+    fn lineage_after_giving(
         &self,
         kept: &VolumeSet,
         (owner, instance): (&Owner, &InstanceId),
         replaced: Option<&VolumeSet>,
     ) -> Lineage {
-        let mut lineage = self.successor_of(replaced.unwrap_or(kept));
+        let mut lineage = self.view().successor_of(replaced.unwrap_or(kept));
         // The set's own snapshots must not look like those of a later one.
-        lineage.generation = lineage.generation.max(self.successor_of(kept).generation);
+        lineage.generation = lineage.generation.max(self.view().successor_of(kept).generation);
         let goes_on = *owner == kept.owner
             && !self.inventory.of(owner).any(|it| it.is_held() && it.line() == kept.line());
         if replaced.is_none() && !goes_on {
@@ -159,7 +152,6 @@ impl Volumes {
 
     fn give(
         &mut self,
-        cx: &mut Context,
         mut kept: Arc<VolumeSet>,
         uuid: &str,
         owner: Owner,
@@ -196,11 +188,11 @@ impl Volumes {
                     self.inventory.with_uuid(&uuid).filter(|it| it.owner == owner && it.is_held());
                 Some(Arc::clone(found.ok_or_else(|| VolumeRefusal::NotOwn(owner.clone(), uuid))?))
             }
-            None if self.has_vacancy(&owner) => None,
+            None if self.view().has_vacancy(&owner) => None,
             None => return Err(VolumeRefusal::NoVacancy(owner).into()),
         };
         if volumes.len() < kept.volumes.len() {
-            self.split(cx, &kept);
+            self.split(&kept);
             kept = Arc::clone(
                 self.inventory
                     .with_uuid(uuid)
@@ -210,7 +202,8 @@ impl Volumes {
         }
         let kept = &*kept;
         if owner.is_name() && !self.inventory.protections.contains_key(&owner) {
-            self.store_protection(cx, &owner, self.inventory.protection_of(&kept.owner));
+            let protection = self.inventory.protection_of(&kept.owner);
+            self.store().put_protection(&owner, protection);
         }
         let suspended = replaced.as_ref().filter(|it| self.inventory.attachment(it).is_none());
         let VolumeSet { turn, was_running, created_at, .. } = match suspended {
@@ -219,33 +212,29 @@ impl Volumes {
                 VolumeSet { turn: self.sets.turn(), ..replaced.as_deref().unwrap_or(kept).clone() }
             }
         };
-        let instance = self.new_label(cx, &owner);
+        let instance = new_label(self.entropy, self.cx.wall, &owner);
         tracing::info!("giving the volumes of {} on {} to {instance}", kept.instance, kept.host);
-        let lineage = self.lineage_of_gift(kept, (&owner, &instance), replaced.as_deref());
+        let lineage = self.lineage_after_giving(kept, (&owner, &instance), replaced.as_deref());
         // In this order, a failover in between cannot leave the app with neither.
-        self.store(
-            cx,
-            VolumeSet {
-                owner,
-                instance,
-                volumes,
-                lineage,
-                turn,
-                was_running,
-                created_at,
-                lifecycle: Lifecycle::Held,
-                ..kept.clone()
-            },
-        );
+        self.store().put(VolumeSet {
+            owner,
+            instance,
+            volumes,
+            lineage,
+            turn,
+            was_running,
+            created_at,
+            lifecycle: Lifecycle::Held,
+            ..kept.clone()
+        });
         if let Some(replaced) = replaced {
-            self.keep(cx, &replaced, Reason::Replaced);
+            self.store().keep(&replaced, Reason::Replaced);
         }
         Ok(())
     }
 
-    /// Gives an app its volumes back when a rollback undoes its destruction at `end`. A namesake that has come and gone
-    /// before or since has left other ones.
-    pub fn reclaim(&mut self, cx: &mut Context, spec: &RunSpec, end: Timestamp) {
+    /// See [`crate::Volumes::reclaim`].
+    pub(super) fn reclaim(&mut self, spec: &RunSpec, end: Timestamp) {
         let destroyed_at = |it: &VolumeSet| match it.lifecycle {
             Lifecycle::Kept { reason, since, .. }
                 if reason.is_removal() && since >= end && it.suits(spec) =>
@@ -262,11 +251,34 @@ impl Volumes {
         let Some(first) = own.filter_map(|it| destroyed_at(it)).min() else { return };
         for kept in all.iter().filter(|it| destroyed_at(it) == Some(first)) {
             let mut held = VolumeSet { lifecycle: Lifecycle::Held, ..VolumeSet::clone(kept) };
-            self.revise(&mut held);
+            self.view().revise(&mut held);
             // If the change is then not committed, the next leader finds no app and keeps them again.
-            cx.persist_ahead(records::put_set(&held));
-            self.list(cx, held);
+            self.cx.persist_ahead(records::put_set(&held));
+            self.store().insert(held);
         }
+    }
+
+    /// A person wants a volume made, or grown.
+    fn request_volume(
+        &mut self,
+        path: &VolumePath,
+        wanted: NewVolume,
+    ) -> Result<(), VolumeRefusal> {
+        if let Some(set) = self.inventory.held_by(path) {
+            let size = Scalar::from_units(wanted.size);
+            let is_possible = size == set.size() || lacks(set, wanted.size);
+            if !is_possible || wanted.host.as_ref().is_some_and(|it| **it != *set.host) {
+                return Err(VolumeRefusal::Exists(
+                    path.clone(),
+                    format!("{} MiB on {}", set.size(), set.host),
+                ));
+            }
+        }
+        if self.inventory.requested.get(path).is_some_and(|it| it.adopts.is_some()) {
+            return Err(VolumeRefusal::Unplaced(path.clone()));
+        }
+        self.store().put_request(path, Some(wanted));
+        Ok(())
     }
 }
 

@@ -10,7 +10,8 @@ use model::{AgentId, AppId, InstanceId, OfferId, Resources};
 use run_spec::{RunSpec, VersionedRunSpec};
 
 use crate::reservation::SET_LABEL;
-use crate::{Context, Event, Lifecycle, Owner, User, Volumes};
+use crate::volumes::handlers::{PlacementHandler, View};
+use crate::{Event, Lifecycle, Owner, User};
 
 /// A running instance, and what it would leave to its successor.
 #[derive(Debug, Clone)]
@@ -32,31 +33,7 @@ pub(super) enum Need {
 /// By the app, and the number of an instance that has volumes of its own.
 type Users = BTreeMap<(AppId, Option<u32>), Arc<User>>;
 
-impl Volumes {
-    /// The users of the volumes that are on `agent`, or on their way there.
-    pub(super) fn users_on(&self, agent: &AgentId) -> Users {
-        if self.inventory.users.is_empty() {
-            return Users::new();
-        }
-        let sets = self.sets.on(agent);
-        let there = sets.iter().filter(|it| {
-            it.agent == *agent && matches!(it.lifecycle, Lifecycle::Held | Lifecycle::Incoming)
-        });
-        self.users_of_all(there.map(|it| &it.owner))
-    }
-
-    fn users_of_all<'a>(&self, owners: impl Iterator<Item = &'a Owner>) -> Users {
-        owners
-            .flat_map(|it| self.inventory.users_of(it))
-            .map(|(id, it)| ((id.clone(), it.number()), Arc::clone(it)))
-            .collect()
-    }
-
-    /// Keeps the new volumes of these apps off these agents, for the offers that come next.
-    pub fn withhold(&mut self, agents: BTreeMap<AppId, BTreeSet<AgentId>>) {
-        self.agents.withhold(agents);
-    }
-
+impl PlacementHandler<'_> {
     /// Checks that the users of `owners` fit into `left` of `offer`, after those that are bound to its agent already.
     /// `spread` has the other instances of a user that stands for one.
     pub(super) fn fit_users(
@@ -67,7 +44,8 @@ impl Volumes {
         need: Need,
         spread: Option<&Spread>,
     ) -> Result<(), Vec<RejectReason>> {
-        let (own, mut others) = (self.users_of_all(owners.iter()), self.users_on(&offer.agent));
+        let (own, mut others) =
+            (self.view().users_of_all(owners.iter()), self.view().users_on(&offer.agent));
         others.retain(|id, _| need == Need::All && !own.contains_key(id));
         let has_paths = owners.iter().any(|it| self.inventory.is_host_path(it));
         let mut left = left.filter(|it| it.label(SET_LABEL).is_none());
@@ -85,11 +63,11 @@ impl Volumes {
             let spread = spread.filter(|_| is_own && number.is_some()).unwrap_or(&alone);
             if is_own
                 && !(matching::belongs_on(&definition.spec, &offer.host, &offer.attributes)
-                    && (has_paths || self.may_follow(id, &offer.host)))
+                    && (has_paths || self.view().may_follow(id, &offer.host)))
             {
                 return Err(vec![RejectReason::UnfulfilledConstraint]);
             }
-            if self.agents.withholds(id, &offer.agent) && is_own {
+            if self.env.agents.withholds(id, &offer.agent) && is_own {
                 return Err(vec![RejectReason::InsufficientPorts]);
             }
             let wanted = match need {
@@ -99,7 +77,7 @@ impl Volumes {
                 Need::All | Need::Least => usize::from(user.is_active()),
             };
             for _ in user.tasks_on(&offer.agent).count()..wanted {
-                match matching::place(definition, offer, &left, spread, &mut self.env.entropy) {
+                match matching::place(definition, offer, &left, spread, self.entropy) {
                     Ok(placement) => left = placement.left,
                     Err(reasons) if is_own => return Err(reasons),
                     Err(_) => break,
@@ -109,60 +87,53 @@ impl Volumes {
         Ok(())
     }
 
-    /// Returns those of `seats` that have to keep running, because `target` is not known to fit in their place. Their app is
-    /// reviewed again with the next offer of their agent.
-    pub fn spare(
+    /// See [`crate::Volumes::spare`].
+    pub(super) fn spare(
         &mut self,
-        cx: &mut Context,
         target: &VersionedRunSpec,
-        seats: Vec<Seat>,
+        instances: Vec<Seat>,
     ) -> BTreeSet<InstanceId> {
         let app = target.spec.id();
-        let (mut fresh, known) = (self.scan.take_for(app), self.inventory.cramped.remove(app));
+        let (mut fresh, known) =
+            (self.pending.scan.take_for(app), self.inventory.cramped.remove(app));
         let is_unplaced = self
             .inventory
             .named_in(&target.spec)
             .iter()
             .any(|it| self.inventory.held_by(it).is_none());
         let (has_news, mut spared) = (fresh.is_some(), BTreeSet::new());
-        for seat in seats {
+        for running in instances {
             if is_unplaced {
-                spared.insert(seat.instance);
-            } else if let Some(lack) = self.lack_at(target, &seat, &mut fresh) {
-                spared.insert(seat.instance);
+                spared.insert(running.instance);
+            } else if let Some(lack) = self.shortage_at(target, &running, &mut fresh) {
+                spared.insert(running.instance);
                 self.inventory.cramped.entry(app.clone()).or_insert(lack);
             }
         }
         if let Some(lack) = self.inventory.cramped.get_mut(app) {
             let known = known.filter(|(it, _)| it.agent == lack.0.agent);
             if !has_news || known.is_none() {
-                cx.want_offers();
+                self.cx.want_offers();
             }
             if let Some(known) = known.filter(|_| !has_news) {
-                // The last real offer explains more than the seat alone.
+                // The last real offer explains more than the resources of the instance alone.
                 *lack = known;
             }
         }
         spared
     }
 
-    /// The upgrade of `app` waits no longer.
-    pub fn stop_sparing(&mut self, app: &AppId) {
-        self.inventory.cramped.remove(app);
-        self.scan.take_for(app);
-    }
-
-    /// Takes from `fresh` what the successor needs beyond its seat, or else says what is missing.
-    fn lack_at(
+    /// Takes from `fresh` what the successor needs beyond the resources of `running`, or else says what is missing.
+    fn shortage_at(
         &mut self,
         target: &VersionedRunSpec,
-        seat: &Seat,
+        running: &Seat,
         fresh: &mut Option<Offer>,
     ) -> Option<(Arc<Offer>, Vec<RejectReason>)> {
         let named = || self.inventory.sets_named_in(&target.spec).first().map(|it| Arc::clone(it));
-        let set = self.set_of(&seat.instance).or_else(named)?;
+        let set = self.inventory.set_of(&running.instance).or_else(named)?;
         let mut nothing = Offer {
-            id: OfferId::named(seat.agent.as_str())?,
+            id: OfferId::named(running.agent.as_str())?,
             agent: set.agent.clone(),
             host: Arc::clone(&set.host),
             attributes: Arc::clone(&set.attributes),
@@ -172,18 +143,18 @@ impl Volumes {
         };
         let offer = fresh.as_mut().filter(|it| it.agent == set.agent).unwrap_or(&mut nothing);
         let mut resources = offer.resources.filter(|it| it.label(SET_LABEL).is_none());
-        if seat.agent == set.agent {
-            resources = resources.reported_with(&seat.resources);
+        if running.agent == set.agent {
+            resources = resources.reported_with(&running.resources);
         }
         match matching::place_at_home(
             target,
             offer,
             &resources,
             Home { ports: &[], ..set.home() },
-            &mut self.env.entropy,
+            self.entropy,
         ) {
             Ok(placement) => offer.resources = placement.left,
-            // A seat does not say for which role its resources are reserved.
+            // It is not known for which role the resources of the instance are reserved.
             Err(reasons) if reasons.contains(&RejectReason::UnfulfilledRole) => {}
             Err(reasons) => {
                 // Readers compare this with the whole size of an instance's volumes.
@@ -198,15 +169,36 @@ impl Volumes {
         None
     }
 
-    pub(super) fn show_to_cramped(&mut self, cx: &mut Context, offer: &Offer) {
+    pub(super) fn keep_offer_for_upgrades(&mut self, offer: &Offer) {
         for (app, _) in self
             .inventory
             .cramped
             .iter()
             .filter(|(_, (it, _))| (&it.agent, &it.role) == (&offer.agent, &offer.role))
         {
-            self.scan.keep_for(app, offer);
-            cx.emit(Event::Changed(app.clone()));
+            self.pending.scan.keep_for(app, offer);
+            self.cx.emit(Event::Changed(app.clone()));
         }
+    }
+}
+
+impl View<'_> {
+    /// The users of the volumes that are on `agent`, or on their way there.
+    pub(super) fn users_on(&self, agent: &AgentId) -> Users {
+        if self.inventory.users.is_empty() {
+            return Users::new();
+        }
+        let sets = self.sets.on(agent);
+        let there = sets.iter().filter(|it| {
+            it.agent == *agent && matches!(it.lifecycle, Lifecycle::Held | Lifecycle::Incoming)
+        });
+        self.users_of_all(there.map(|it| &it.owner))
+    }
+
+    fn users_of_all<'a>(&self, owners: impl Iterator<Item = &'a Owner>) -> Users {
+        owners
+            .flat_map(|it| self.inventory.users_of(it))
+            .map(|(id, it)| ((id.clone(), it.number()), Arc::clone(it)))
+            .collect()
     }
 }

@@ -3,12 +3,13 @@
 use model::AgentId;
 
 use super::disk_reports::Found;
-use crate::{Context, NewVolume, VolumeSet, Volumes};
+use crate::volumes::handlers::DiskHandler;
+use crate::{NewVolume, VolumeSet};
 
 const MIB: u64 = 1 << 20;
 
-impl Volumes {
-    pub(super) fn note_use(&mut self, cx: &mut Context, agent: &AgentId, found: &Found<'_>) {
+impl DiskHandler<'_> {
+    pub(super) fn note_use(&mut self, agent: &AgentId, found: &Found<'_>) {
         for (id, volume) in found {
             if volume.is_paused {
                 self.inventory.paused.insert((*id).clone());
@@ -24,19 +25,19 @@ impl Volumes {
             if let Some(used) = used.filter(|_| is_open).map(|it| it.div_ceil(MIB)) {
                 // Nobody has chosen the size of an instance's own volume, so it grows in steps.
                 let size = if is_own { used.next_power_of_two() } else { used };
-                self.raise_size(cx, &set, u32::try_from(size).unwrap_or(u32::MAX));
+                self.raise_size(&set, u32::try_from(size).unwrap_or(u32::MAX));
             }
         }
     }
 
     /// Only a named volume can grow without a change of its app. No migration can do this, since only the agent knows `used`.
-    fn raise_size(&mut self, cx: &mut Context, set: &VolumeSet, used: u32) {
+    fn raise_size(&mut self, set: &VolumeSet, used: u32) {
         if let Some(path) = set.owner.path()
             && used > self.inventory.demand(path).map_or(0, |it| it.size).max(set.whole_size())
         {
             tracing::info!("{path} has outgrown its size, which is raised to {used} MiB");
-            self.store_request(cx, path, Some(NewVolume::new(used, None, set.role.clone())));
+            self.store().put_request(path, Some(NewVolume::new(used, None, set.role.clone())));
         }
-        self.store(cx, VolumeSet { has_firm_size: true, ..set.clone() });
+        self.store().put(VolumeSet { has_firm_size: true, ..set.clone() });
     }
 }

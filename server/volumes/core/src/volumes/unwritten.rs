@@ -1,6 +1,6 @@
 //! Lets a named volume that has only the files of its tree stay behind, so that its users need not wait for its machine.
 //!
-//! **Invariant:** such a set is kept without a time limit. It is deleted only on its agent's word that it has no writes,
+//! **Invariant:** such a set is kept without a time limit. It is deleted only once its agent reports no writes,
 //! because a program may have written after the last report.
 
 use std::collections::BTreeSet;
@@ -11,13 +11,66 @@ use model::{AgentId, AppId, VolumeId};
 use run_spec::RunSpec;
 use wire::volumes::Reason;
 
-use crate::{Context, Lifecycle, NewVolume, Presence, VolumeSet, Volumes};
+use crate::volumes::handlers::{OwnershipHandler, View};
+use crate::{Lifecycle, NewVolume, Presence, VolumeSet};
 
-impl Volumes {
-    /// The volumes of `user` that may be given up now: all, if their agent is lost or being vacated and `is_unwritten` accepts all that
-    /// are linked with them. `has_room` says whether an agent other than the given one suits these definitions. An agent that still
-    /// answers has to have looked at its folders since it is being vacated, which `has_looked` says.
-    pub fn dispensable_sets(
+impl OwnershipHandler<'_> {
+    /// See [`crate::Volumes::give_up`].
+    pub(super) fn give_up(&mut self, set: &VolumeSet) {
+        let Some(path) = set.owner.path() else { return };
+        tracing::info!("{path} has no writes, so it is made anew away from {}", set.host);
+        if self.inventory.demand(path).is_none() && path.instance().is_none() {
+            let (size, role) = (set.whole_size(), set.role.clone());
+            self.store().put_request(path, Some(NewVolume::new(size, None, role)));
+        }
+        self.store().evict_users(set);
+        let lifecycle = self.env.kept(self.cx, Reason::Replaced);
+        self.store().put(VolumeSet { lifecycle, is_given_up: true, ..set.clone() });
+        self.pending.scan_offers(self.cx);
+    }
+
+    /// Deletes the given-up sets on `agent` that have no writes. One with writes was given up too early, and is left to a person.
+    pub(super) fn clean_up_given_up(&mut self, agent: &AgentId, reported: &[Seeded]) {
+        let has = |set: &VolumeSet, state| {
+            let mut own =
+                reported.iter().filter(|seen| set.volumes.iter().any(|it| it.id == seen.id));
+            own.any(|seen| seen.state == state)
+        };
+        for set in self.view().given_up_on(agent) {
+            if has(&set, Writes::None) {
+                self.store().delete(&set);
+            }
+        }
+        for set in self.sets.on(agent) {
+            if set.is_given_up && set.reason() == Some(Reason::Replaced) && has(&set, Writes::Some)
+            {
+                tracing::warn!(
+                    "{} on {} has writes that were not known when it was made anew",
+                    set.owner,
+                    set.host
+                );
+                self.store().keep(&set, Reason::Lost);
+            }
+        }
+    }
+
+    /// See [`crate::Volumes::delete_needless`].
+    pub(super) fn delete_needless(&mut self, set: &VolumeSet) {
+        if let Some(instance) = set.owner.instance() {
+            self.creation.refused.remove(&instance);
+        }
+        self.store().delete(&VolumeSet { is_given_up: true, ..set.clone() });
+    }
+
+    /// See [`crate::Volumes::leave_behind`].
+    pub(super) fn leave_behind(&mut self, set: &VolumeSet, is_unwritten: bool) {
+        if is_unwritten { self.give_up(set) } else { self.store().keep(set, Reason::Wiped) }
+    }
+}
+
+impl View<'_> {
+    /// See [`crate::Volumes::dispensable_sets`].
+    pub(super) fn dispensable_sets(
         &self,
         user: &AppId,
         is_unwritten: impl Fn(&AgentId, &VolumeId) -> bool,
@@ -32,8 +85,8 @@ impl Volumes {
             return Vec::new();
         };
         let is_lost = self.is_out_of_reach(&first);
-        let is_vacated = self.agents.is_vacated(&first.agent) && has_looked(&first.agent);
-        if !(is_lost || is_vacated) || self.is_resyncing() {
+        let is_vacated = self.env.agents.is_vacated(&first.agent) && has_looked(&first.agent);
+        if !(is_lost || is_vacated) || self.resync.is_under_way() {
             return Vec::new();
         }
         let mut sets = self.inventory.linked_sets(&first.owner);
@@ -54,9 +107,9 @@ impl Volumes {
             sets.iter().flat_map(|it| self.inventory.users_of(&it.owner)).map(|(_, it)| it),
         );
         // Nothing evicts a run, which may still write.
-        let has_run = users
-            .iter()
-            .any(|it| it.is_job && it.tasks_on(&first.agent).any(|it| it != Presence::Unreachable));
+        let has_run = users.iter().any(|user| {
+            user.is_job && user.tasks_on(&first.agent).any(|task| task != Presence::Unreachable)
+        });
         let specs = Vec::from_iter(users.iter().flat_map(|it| &it.definition).map(|it| &it.spec));
         // Without a tree, nothing would fill the new volume. That of an instance is unwritten only while it is empty.
         let has_tree = |set: &Arc<VolumeSet>| {
@@ -71,35 +124,19 @@ impl Volumes {
         }
     }
 
-    /// Keeps one of those sets, which evicts its users and has its name made anew.
-    pub fn give_up(&mut self, cx: &mut Context, set: &VolumeSet) {
-        let Some(path) = set.owner.path() else { return };
-        tracing::info!("{path} has no writes, so it is made anew away from {}", set.host);
-        if self.inventory.demand(path).is_none() && path.instance().is_none() {
-            let (size, role) = (set.whole_size(), set.role.clone());
-            self.store_request(cx, path, Some(NewVolume::new(size, None, role)));
-        }
-        self.evict_users(cx, set);
-        self.store(
-            cx,
-            VolumeSet {
-                lifecycle: self.kept(cx, Reason::Replaced),
-                is_given_up: true,
-                ..set.clone()
-            },
-        );
-        self.scan_offers(cx);
-    }
-
-    /// The apps and jobs that mount a volume of `agent`.
-    pub fn users_at(&self, agent: &AgentId) -> Vec<AppId> {
+    /// See [`crate::Volumes::users_at`].
+    pub(super) fn users_at(&self, agent: &AgentId) -> Vec<AppId> {
         let ids = self.users_on(agent).into_keys().map(|(id, _)| id);
         Vec::from_iter(BTreeSet::from_iter(ids))
     }
 
-    /// Removes from `reported` what `agent` may have found before a transfer has filled the volume. That would pass for one
-    /// without data. `is_looking` says whether the agent has yet to answer the request to look again.
-    pub fn drop_outdated(&self, agent: &AgentId, reported: &mut Vec<Seeded>, is_looking: bool) {
+    /// See [`crate::Volumes::drop_outdated`].
+    pub(super) fn drop_outdated(
+        &self,
+        agent: &AgentId,
+        reported: &mut Vec<Seeded>,
+        is_looking: bool,
+    ) {
         let sets = if reported.is_empty() { Vec::new() } else { self.sets.on(agent) };
         let filled = sets.iter().filter(|set| {
             set.lifecycle == Lifecycle::Incoming || (is_looking && set.lineage.replaces.is_some())
@@ -108,44 +145,9 @@ impl Volumes {
         reported.retain(|it| it.state == Writes::Some || !filled.contains(&it.id));
     }
 
-    /// Whether any set is on `agent`.
-    pub fn has_sets_on(&self, agent: &AgentId) -> bool {
-        !self.sets.on(agent).is_empty()
-    }
-
-    /// Whether `agent` has a set that was given up, and that no task may have any more.
-    pub fn has_given_up(&self, agent: &AgentId) -> bool {
+    /// See [`crate::Volumes::has_given_up`].
+    pub(super) fn has_given_up(&self, agent: &AgentId) -> bool {
         !self.given_up_on(agent).is_empty()
-    }
-
-    /// Deletes those of them that have no writes. One with writes was given up too early, and is left to a person.
-    pub(super) fn settle_given_up(
-        &mut self,
-        cx: &mut Context,
-        agent: &AgentId,
-        reported: &[Seeded],
-    ) {
-        let has = |set: &VolumeSet, state| {
-            let mut own =
-                reported.iter().filter(|seen| set.volumes.iter().any(|it| it.id == seen.id));
-            own.any(|seen| seen.state == state)
-        };
-        for set in self.given_up_on(agent) {
-            if has(&set, Writes::None) {
-                self.delete(cx, &set);
-            }
-        }
-        for set in self.sets.on(agent) {
-            if set.is_given_up && set.reason() == Some(Reason::Replaced) && has(&set, Writes::Some)
-            {
-                tracing::warn!(
-                    "{} on {} has writes that were not known when it was made anew",
-                    set.owner,
-                    set.host
-                );
-                self.keep(cx, &set, Reason::Lost);
-            }
-        }
     }
 
     fn given_up_on(&self, agent: &AgentId) -> Vec<Arc<VolumeSet>> {
@@ -161,7 +163,7 @@ impl Volumes {
                 && it.agent == *agent
                 && it.reason() == Some(Reason::Replaced)
                 && it.copies.transfer.is_none()
-                && !(it.disk.is_unverified || self.is_resyncing() || has_task(it))
+                && !(it.disk.is_unverified || self.resync.is_under_way() || has_task(it))
         });
         sets
     }

@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use matching::offer::Offer;
 use model::copying::Stamp;
@@ -14,118 +13,41 @@ use model::{Conversion, InstanceId, Kind, OfferId, Role, Scalar};
 use proto::mesos::v1::offer::Operation;
 use wire::volumes::Reason;
 
-use crate::parts::Timer;
 use crate::reservation::{FRAMEWORK_LABEL, Reserved, SET_LABEL};
-use crate::{Attachment, Context, Disk, Lifecycle, Owner, Presence, ROLE, VolumeSet, Volumes};
+use crate::volumes::handlers::{PlacementHandler, StoreHandler};
+use crate::{Attachment, Disk, Lifecycle, Owner, Presence, ROLE, VolumeSet};
 
-impl Volumes {
-    /// Asks for offers although no resident may be waiting.
-    pub(super) fn scan_offers(&mut self, cx: &mut Context) {
-        self.scan_offers_for(cx, Duration::ZERO);
-    }
-
-    /// Asks for offers for so much longer than it takes to see them all.
-    pub fn scan_offers_for(&mut self, cx: &mut Context, time: Duration) {
-        let until = self.scan.extend(cx.now, time);
-        cx.timers.arm(until, Timer::Scan);
-        cx.want_offers();
-    }
-
-    /// Whether offers are wanted although no instance may be waiting.
-    pub fn is_scanning_offers(&self) -> bool {
-        self.scan.is_under_way()
-            || !self.creation.searches.is_empty()
-            || !self.inventory.cramped.is_empty()
-    }
-
-    /// Looks at the offers of `roles` too, in which there may be reservations without a record.
-    pub fn scan_roles(&mut self, cx: &mut Context, roles: BTreeSet<Role>) {
-        if !self.inventory.sets.is_empty() || !roles.is_empty() {
-            self.scan.add_roles(roles);
-            self.scan_offers(cx);
-        }
-    }
-
-    /// An agent handles the master's orders in turn, so it has made the set if it has started the task.
-    pub fn task_started(&mut self, cx: &mut Context, instance: &InstanceId) {
-        if let Some(set) = self.set_of(instance).filter(|it| !it.is_confirmed) {
-            self.store(cx, VolumeSet { is_confirmed: true, ..VolumeSet::clone(&set) });
-        }
-    }
-
-    /// Notes that the task of an instance has ended, so that its set is offered again.
-    pub fn task_ended(&mut self, cx: &mut Context, instance: &InstanceId) {
-        if let Some(set) = self.set_of(instance).filter(|it| !it.is_confirmed || !it.is_held()) {
-            self.await_reservation(cx, &set.label);
-            self.scan_offers(cx);
-        }
-    }
-
-    pub(super) fn await_reservation(&mut self, cx: &mut Context, label: &InstanceId) {
-        cx.timers
-            .arm(cx.now + self.env.settings.reservation_timeout, Timer::Reservation(label.clone()));
-    }
-
-    /// Gives up a set in which nothing has ever started, and which no offer has shown.
-    pub(super) fn check_reservation(&mut self, cx: &mut Context, label: &InstanceId) {
-        let is_new = |it: &&Arc<VolumeSet>| {
-            !it.is_confirmed && !matches!(it.lifecycle, Lifecycle::Deleting { .. })
-        };
-        let Some(set) = self.sets.get(label).filter(is_new) else {
-            return;
-        };
-        if cx.is_connected
-            && (set.owner.is_name() || !self.has_task(set))
-            && !set.disk.is_unverified
-        {
-            tracing::warn!(
-                "{} has not offered the new volumes of {}; giving them up",
-                set.host,
-                set.instance
-            );
-            self.forget(cx, label);
-        } else {
-            self.await_reservation(cx, label);
-        }
-    }
-
-    pub(super) fn has_task(&self, set: &VolumeSet) -> bool {
-        self.inventory.attachment(set).is_some_and(Attachment::has_task)
-    }
-
-    /// Takes the offers of a role of volumes before any launch does. Returns the operations for each, and leaves in
-    /// `offers` what those leave.
-    pub fn offered(
+impl PlacementHandler<'_> {
+    /// See [`crate::Volumes::offered`].
+    pub(super) fn offered(
         &mut self,
-        cx: &mut Context,
         role: &Role,
         offers: &mut [Offer],
     ) -> BTreeMap<OfferId, Vec<Operation>> {
-        let mut operations = self.keep_up(cx, offers);
+        let mut operations = self.reconcile_reservations(offers);
         // The offers of other roles may be cut to a quota, and so hide free disk.
         if role.as_str() == ROLE {
-            self.note_peers(cx, offers);
+            self.note_peers(offers);
         }
-        self.place_names(cx, role, offers, &mut operations);
+        self.place_names(role, offers, &mut operations);
         for offer in offers {
-            let more = self.place_transfers(cx, offer);
-            self.show_to_cramped(cx, offer);
+            let more = self.place_transfers(offer);
+            self.keep_offer_for_upgrades(offer);
             operations.entry(offer.id.clone()).or_default().extend(more);
         }
         operations
     }
 
     /// Returns the operations that give back what no instance needs, and applies them to `offers`.
-    fn keep_up(
+    fn reconcile_reservations(
         &mut self,
-        cx: &mut Context,
         offers: &mut [Offer],
     ) -> BTreeMap<OfferId, Vec<Operation>> {
         let (mut all, mut seen) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
         for offer in offers.iter_mut() {
             let labels = offer.resources.kinds().filter_map(|it| self.label_of(it));
             for label in labels.collect::<BTreeSet<_>>() {
-                for operation in self.compare(cx, &label, offer) {
+                for operation in self.reconcile_reservation(&label, offer) {
                     let converted = Conversion::of(&operation)
                         .ok()
                         .and_then(|it| it.apply(&offer.resources).ok());
@@ -140,10 +62,10 @@ impl Volumes {
         for label in self.sets.unconfirmed() - &seen {
             if self.sets.get(&label).is_some_and(|it| {
                 agents.contains(&(&it.agent, &it.role))
-                    && !self.has_task(it)
+                    && !self.inventory.has_task(it)
                     && !it.disk.is_unverified
             }) {
-                self.forget(cx, &label);
+                self.store().forget(&label);
             }
         }
         all
@@ -164,10 +86,9 @@ impl Volumes {
         }
     }
 
-    fn compare(&mut self, cx: &mut Context, label: &InstanceId, offer: &Offer) -> Vec<Operation> {
+    fn reconcile_reservation(&mut self, label: &InstanceId, offer: &Offer) -> Vec<Operation> {
         let Some(mut set) = self.sets.get(label).map(|it| VolumeSet::clone(it)) else {
-            return self.adopt(
-                cx,
+            return self.adopt_reservation(
                 label,
                 offer,
                 &Reserved::within(&offer.resources, label.as_str()),
@@ -176,7 +97,7 @@ impl Volumes {
         let reserved = Reserved::of(&offer.resources, &set);
         if set.agent != offer.agent && set.is_described() && set.disk.written != Stamp::ZERO {
             // Only the disk can tell whether it is the set's own or an older copy.
-            self.inspect(cx, &offer.agent, None);
+            self.inspections.request(self.copying, self.cx.now, &offer.agent, None);
             let runs =
                 self.inventory.attachment(&set).is_some_and(|it| it.task == Presence::Running);
             return if runs { reserved.trim() } else { Vec::new() };
@@ -185,10 +106,10 @@ impl Volumes {
         let is_name = set.owner.is_name();
         if is_lost && !is_name && set.agent != offer.agent && reserved.has_all(&set.volumes) {
             // The machine is back under a new id, so nobody will ever report the end of the old task.
-            self.decommission(cx, &set.instance);
+            self.store().decommission(&set.instance);
             return Vec::new();
         }
-        if self.has_task(&set) && !is_name {
+        if self.inventory.has_task(&set) && !is_name {
             return Vec::new();
         }
         if reserved.has_all(&set.volumes) {
@@ -202,12 +123,12 @@ impl Volumes {
                 set.footprint = [Scalar::ZERO; 3];
             }
             // Compat: Apache's agents offer volumes, and never answer.
-            let is_mute = set.disk.written == Stamp::ZERO
+            let never_answers = set.disk.written == Stamp::ZERO
                 && !self.inspections.is_complete
-                && !self.is_resyncing();
-            set.disk.is_unverified &= !is_mute;
+                && !self.resync.is_under_way();
+            set.disk.is_unverified &= !never_answers;
             if set.copies.is_away {
-                set = self.kept_anew(cx, &set);
+                set = self.env.with_renewed_expiry(self.cx, &set);
                 Arc::make_mut(&mut set.copies).is_away = false;
             }
         }
@@ -223,14 +144,13 @@ impl Volumes {
                 reserved.destroy()
             }
         };
-        self.store(cx, set);
+        self.store().put(set);
         operations
     }
 
     /// Takes over a reservation without a record, unless it is that of another Marathon.
-    fn adopt(
+    fn adopt_reservation(
         &mut self,
-        cx: &mut Context,
         label: &InstanceId,
         offer: &Offer,
         reserved: &Reserved,
@@ -244,13 +164,62 @@ impl Volumes {
         let Some(app) = app_of(label).filter(|_| is_own) else { return Vec::new() };
         if !reserved.volumes.is_empty() {
             let disk = Disk { is_unverified: true, ..Disk::default() };
-            let empty = VolumeSet::new(Owner::App(app), label.clone(), offer, cx.wall);
-            self.keep(
-                cx,
+            let empty = VolumeSet::new(Owner::App(app), label.clone(), offer, self.cx.wall);
+            self.store().keep(
                 &VolumeSet { volumes: reserved.described(), is_confirmed: true, disk, ..empty },
                 Reason::Found,
             );
         }
         reserved.trim()
+    }
+}
+
+impl StoreHandler<'_> {
+    /// See [`crate::Volumes::scan_roles`].
+    pub(super) fn scan_roles(&mut self, roles: BTreeSet<Role>) {
+        if !self.inventory.sets.is_empty() || !roles.is_empty() {
+            self.pending.scan.add_roles(roles);
+            self.pending.scan_offers(self.cx);
+        }
+    }
+
+    /// See [`crate::Volumes::task_started`].
+    pub(super) fn task_started(&mut self, instance: &InstanceId) {
+        if let Some(set) = self.inventory.set_of(instance).filter(|it| !it.is_confirmed) {
+            self.put(VolumeSet { is_confirmed: true, ..VolumeSet::clone(&set) });
+        }
+    }
+
+    /// See [`crate::Volumes::task_ended`].
+    pub(super) fn task_ended(&mut self, instance: &InstanceId) {
+        if let Some(set) =
+            self.inventory.set_of(instance).filter(|it| !it.is_confirmed || !it.is_held())
+        {
+            self.await_reservation(&set.label);
+            self.pending.scan_offers(self.cx);
+        }
+    }
+
+    /// Gives up a set in which nothing has ever started, and which no offer has shown.
+    pub(super) fn check_reservation(&mut self, label: &InstanceId) {
+        let is_new = |it: &&Arc<VolumeSet>| {
+            !it.is_confirmed && !matches!(it.lifecycle, Lifecycle::Deleting { .. })
+        };
+        let Some(set) = self.sets.get(label).filter(is_new) else {
+            return;
+        };
+        if self.cx.is_connected
+            && (set.owner.is_name() || !self.inventory.has_task(set))
+            && !set.disk.is_unverified
+        {
+            tracing::warn!(
+                "{} has not offered the new volumes of {}; giving them up",
+                set.host,
+                set.instance
+            );
+            self.forget(label);
+        } else {
+            self.await_reservation(label);
+        }
     }
 }

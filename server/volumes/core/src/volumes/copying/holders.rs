@@ -8,8 +8,9 @@ use matching::offer::Offer;
 use model::copying::{Job, Order, Outcome, Room};
 use model::{AgentId, Instant, Scalar};
 
+use crate::VolumeSet;
 use crate::copies::{Duty, Holder, Series};
-use crate::{Context, VolumeSet, Volumes};
+use crate::volumes::handlers::{PlacementHandler, SnapshotHandler};
 
 /// How long offers are collected before a holder is chosen, and how long if none of them will do.
 const SEARCH: Duration = Duration::from_secs(1);
@@ -19,7 +20,7 @@ const FRESH: Duration = Duration::from_secs(30);
 /// A holder that has taken no snapshot for so long is replaced.
 const MAX_FAILURE_MS: i64 = 120_000;
 /// For how long an agent that has failed is chosen only if no other will do.
-const DISGRACE: Duration = Duration::from_secs(600);
+const FAILURE_BACKOFF: Duration = Duration::from_secs(600);
 
 #[derive(Debug, Default)]
 pub(super) struct Peers {
@@ -36,8 +37,8 @@ struct Peer {
 }
 
 impl Peers {
-    pub(super) fn blame(&mut self, agent: &AgentId, now: Instant) {
-        self.failed.retain(|_, at| now.duration_since(*at) < DISGRACE);
+    pub(super) fn note_failure(&mut self, agent: &AgentId, now: Instant) {
+        self.failed.retain(|_, at| now.duration_since(*at) < FAILURE_BACKOFF);
         self.failed.insert(agent.clone(), now);
     }
 
@@ -46,22 +47,7 @@ impl Peers {
     }
 }
 
-impl Volumes {
-    pub(in crate::volumes) fn note_peers(&mut self, cx: &Context, offers: &[Offer]) {
-        for offer in offers {
-            let peer = Peer {
-                host: Arc::clone(&offer.host),
-                free_disk: offer.resources.unreserved().disk(),
-                at: cx.now,
-            };
-            if self.avoids(cx, offer) {
-                self.copying.peers.offered.remove(&offer.agent);
-            } else {
-                self.copying.peers.offered.insert(offer.agent.clone(), peer);
-            }
-        }
-    }
-
+impl SnapshotHandler<'_> {
     /// Whether no other machine is there to hold the snapshots of `set`.
     pub(super) fn is_alone(&self, set: &VolumeSet) -> bool {
         let agents = &self.inspections.agents;
@@ -73,25 +59,25 @@ impl Volumes {
     /// Whether `agent` is there, is going to stay, and has room.
     pub(super) fn is_good_holder(&self, agent: &AgentId) -> bool {
         self.inspections.agents.contains_key(agent)
-            && !self.agents.is_vacated(agent)
-            && self.room_of(agent) == Room::Ample
+            && !self.env.agents.is_vacated(agent)
+            && self.inspections.room_of(agent) == Room::Ample
     }
 
     /// The hosts of the good holders that `set` could have.
     pub(super) fn good_hosts<'a>(
         &'a self,
-        cx: &Context,
         set: &'a VolumeSet,
     ) -> impl Iterator<Item = &'a Arc<str>> {
         let others = self.inspections.agents.iter().filter(|(_, it)| it.host != set.host);
         let good = others.filter(|(id, _)| {
-            self.is_good_holder(id) && !self.copying.peers.has_failed_within(id, cx.now, DISGRACE)
+            self.is_good_holder(id)
+                && !self.copying.peers.has_failed_within(id, self.cx.now, FAILURE_BACKOFF)
         });
         good.map(|(_, it)| &it.host)
     }
 
     /// Whether another agent would serve better than `holder`.
-    fn is_outdone(&self, cx: &Context, set: &VolumeSet, series: &Series, holder: &Holder) -> bool {
+    fn has_better_holder(&self, set: &VolumeSet, series: &Series, holder: &Holder) -> bool {
         let serves = |host: &Arc<str>| {
             series.holders.iter().any(|it| it.host == *host && it.duty != Duty::Retired)
         };
@@ -100,24 +86,20 @@ impl Volumes {
         }
         let is_active = matches!(holder.duty, Duty::Active { .. });
         (is_active && self.inspections.is_complete && !self.is_good_holder(&holder.agent))
-            && (self.is_alone(set) || self.good_hosts(cx, set).any(|it| !serves(it)))
+            && (self.is_alone(set) || self.good_hosts(set).any(|it| !serves(it)))
     }
 
-    /// Takes a step towards the right holders. Returns whether they are as good as they get.
-    pub(super) fn has_holders(
-        &mut self,
-        cx: &mut Context,
-        set: &VolumeSet,
-        series: &Series,
-    ) -> bool {
+    /// Takes a step towards the right holders. Returns whether no step is left.
+    pub(super) fn has_holders(&mut self, set: &VolumeSet, series: &Series) -> bool {
         let wanted = self.inventory.protection_of(&set.owner).copies as usize;
-        let (mut holders, mut serving, wall) = (series.holders.clone(), 0, cx.wall.as_millis());
+        let (mut holders, mut serving, wall) =
+            (series.holders.clone(), 0, self.cx.wall.as_millis());
         for holder in holders.iter_mut().filter(|it| it.duty != Duty::Retired) {
             let is_failing = matches!(holder.duty, Duty::Active { failing_since: Some(at) } if wall - at.as_millis() > MAX_FAILURE_MS);
             if is_failing {
-                self.copying.peers.blame(&holder.agent, cx.now);
+                self.copying.peers.note_failure(&holder.agent, self.cx.now);
             }
-            if is_failing || self.is_outdone(cx, set, series, holder) || serving == wanted {
+            if is_failing || self.has_better_holder(set, series, holder) || serving == wanted {
                 holder.duty = Duty::Retired;
             } else {
                 serving += 1;
@@ -125,27 +107,26 @@ impl Volumes {
         }
         if holders == series.holders {
             if let Some(at) = holders.iter().position(|it| it.duty == Duty::Asked) {
-                self.ask_holder(cx, set, series, &mut holders, at);
+                self.ask_holder(set, series, &mut holders, at);
             } else if serving == wanted || (serving > 0 && self.is_alone(set)) {
                 return true;
-            } else if !self.is_alone(set) && !self.has_searched(cx, &set.label, SEARCH) {
+            } else if !self.is_alone(set) && !self.jobs().collect_offers_for(&set.label, SEARCH) {
                 return false;
-            } else if let Some((agent, host)) = self.best_peer(cx, set, &holders) {
-                self.forget_discard(cx, &agent, &series.id);
+            } else if let Some((agent, host)) = self.best_peer(set, &holders) {
+                self.store().forget_discard(&agent, &series.id);
                 let place =
                     holders.extract_if(.., |it| it.agent == agent).last().and_then(|it| it.place);
                 holders.push(Holder { agent, host, place, duty: Duty::Asked });
             } else {
-                return self.has_searched(cx, &set.label, LONG_SEARCH);
+                return self.jobs().collect_offers_for(&set.label, LONG_SEARCH);
             }
         }
-        self.change_series(cx, set, |it| it.holders = holders);
+        self.store().change_series(set, |it| it.holders = holders);
         false
     }
 
     fn ask_holder(
         &mut self,
-        cx: &mut Context,
         set: &VolumeSet,
         series: &Series,
         holders: &mut Vec<Holder>,
@@ -157,7 +138,7 @@ impl Volumes {
             automatic_bytes: self.automatic_bytes(set),
             ..super::job(id, &series.id, None, Order::Hold)
         };
-        match self.pursue(cx, &set.label, (&agent, &host), job) {
+        match self.jobs().run_job(&set.label, (&agent, &host), job) {
             None => {}
             Some(Ok(Outcome::Held(place))) => {
                 (holders[at].duty, holders[at].place) =
@@ -168,25 +149,21 @@ impl Volumes {
             Some(refusal) => {
                 let why = refusal.err().unwrap_or_default();
                 tracing::warn!("{host} cannot hold the snapshots of {}: {why}", set.instance);
-                self.copying.case(&set.label).refusal =
+                self.copying.state(&set.label).refusal =
                     Some(format!("no agent can hold the snapshot. {why}"));
-                self.copying.peers.blame(&agent, cx.now);
+                self.copying.peers.note_failure(&agent, self.cx.now);
                 holders[at].duty = Duty::Retired;
             }
         }
     }
 
     /// The good holder with the most free disk, of those that have not failed lately if there are any.
-    fn best_peer(
-        &mut self,
-        cx: &Context,
-        set: &VolumeSet,
-        holders: &[Holder],
-    ) -> Option<(AgentId, Arc<str>)> {
-        let (now, offered) = (cx.now, &mut self.copying.peers.offered);
+    fn best_peer(&mut self, set: &VolumeSet, holders: &[Holder]) -> Option<(AgentId, Arc<str>)> {
+        let (now, offered) = (self.cx.now, &mut self.copying.peers.offered);
         offered.retain(|_, it| now.duration_since(it.at) < FRESH);
         // An agent whose resources are all booked offers nothing, and may still have room on its disk.
-        for (agent, it) in self.inspections.agents.iter().filter(|it| !self.agents.is_vacated(it.0))
+        for (agent, it) in
+            self.inspections.agents.iter().filter(|it| !self.env.agents.is_vacated(it.0))
         {
             let peer = || Peer { host: Arc::clone(&it.host), free_disk: Scalar::ZERO, at: now };
             offered.entry(agent.clone()).or_insert_with(peer);
@@ -199,7 +176,11 @@ impl Volumes {
             is_placed && !is_taken && !peers.has_failed_within(id, now, FRESH)
         };
         let (agent, _) = peers.offered.iter().filter(is_free).max_by_key(|(id, it)| {
-            (!peers.has_failed_within(id, now, DISGRACE), self.is_good_holder(id), it.free_disk)
+            (
+                !peers.has_failed_within(id, now, FAILURE_BACKOFF),
+                self.is_good_holder(id),
+                it.free_disk,
+            )
         })?;
         let (agent, peers) = (agent.clone(), &mut self.copying.peers);
         let peer = peers.offered.get_mut(&agent)?;
@@ -209,25 +190,35 @@ impl Volumes {
     }
 
     /// Gives up the retired holders that have no snapshot left.
-    pub(super) fn dismiss_holders(&mut self, cx: &mut Context, series: &mut Series) {
-        let has_copy =
-            |it: &Holder| it.place.iter().any(|at| series.taken.iter().any(|it| it.is_at(at)));
+    pub(super) fn remove_empty_holders(&mut self, series: &mut Series) {
+        let has_copy = |holder: &Holder| {
+            holder.place.iter().any(|place| series.taken.iter().any(|taken| taken.is_at(place)))
+        };
         for holder in series.holders.extract_if(.., |it| it.duty == Duty::Retired && !has_copy(it))
         {
             if let Some(place) = holder.place {
-                self.discard(cx, &holder.agent, &series.id, Some(series.unwanted.take(&[place])));
+                self.store().discard(
+                    &holder.agent,
+                    &series.id,
+                    Some(series.unwanted.take(&[place])),
+                );
             }
         }
     }
+}
 
-    /// Has all repositories of a set deleted, except the one off-site.
-    pub(in crate::volumes) fn discard_snapshots(&mut self, cx: &mut Context, set: &mut VolumeSet) {
-        let copies = Arc::make_mut(&mut set.copies);
-        for series in [copies.series.take(), copies.inherited.take()].into_iter().flatten() {
-            // The parts of a split set name the same repositories, and after a restore of the masters so may two of a line.
-            let others = self.sets.all().filter(|it| it.label != set.label);
-            if others.flat_map(|it| it.copies.all_series()).all(|it| it.id != series.id) {
-                series.holders.iter().for_each(|it| self.discard(cx, &it.agent, &series.id, None));
+impl PlacementHandler<'_> {
+    pub(in crate::volumes) fn note_peers(&mut self, offers: &[Offer]) {
+        for offer in offers {
+            let peer = Peer {
+                host: Arc::clone(&offer.host),
+                free_disk: offer.resources.unreserved().disk(),
+                at: self.cx.now,
+            };
+            if self.env.avoids(self.cx, offer) {
+                self.copying.peers.offered.remove(&offer.agent);
+            } else {
+                self.copying.peers.offered.insert(offer.agent.clone(), peer);
             }
         }
     }

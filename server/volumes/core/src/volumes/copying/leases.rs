@@ -12,37 +12,19 @@ use model::copying::LeaseStatus;
 use wire::volumes::{Activity, LEASE_SECONDS};
 
 use crate::copies::Lease;
-use crate::{Context, VolumeSet, Volumes};
+use crate::volumes::handlers::{CopyHandler, View};
+use crate::{Context, VolumeSet};
 
 pub(super) const LEASE: Duration = Duration::from_secs(LEASE_SECONDS as u64);
 /// For a clock that is 10 % slow, and for the kill itself.
 const MARGIN: Duration = Duration::from_secs(4);
 
-impl Volumes {
-    /// Whether every lease of an agent has ended.
-    pub(super) fn is_fenced(&self, cx: &Context, agent: &AgentId) -> bool {
-        self.silence_of(cx, agent) >= LEASE + MARGIN
-    }
-
-    pub(super) fn wants_lease(&self, set: &VolumeSet) -> bool {
-        set.is_held()
-            && set.is_confirmed
-            && self.inventory.protection_of(&set.owner).restore_on_loss
-    }
-
-    /// Whether the agent would refuse a launch only because it has restarted, and has not got the lease again yet.
-    pub(in crate::volumes) fn awaits_lease(&self, set: &VolumeSet) -> bool {
-        let mut statuses =
-            set.volumes.iter().map(|it| self.copying.channels.lease(&set.agent, &it.id, true));
-        set.copies.lease == Lease::On
-            && statuses.any(|it| matches!(it, None | Some(LeaseStatus::Pending)))
-    }
-
+impl CopyHandler<'_> {
     /// Returns whether the record has changed.
-    pub(super) fn advance_lease(&mut self, cx: &mut Context, set: &VolumeSet) -> bool {
-        let is_wanted = self.wants_lease(set);
+    pub(super) fn advance_lease(&mut self, set: &VolumeSet) -> bool {
+        let is_wanted = self.view().wants_lease(set);
         let statuses =
-            set.volumes.iter().map(|it| self.copying.channels.lease(&set.agent, &it.id, is_wanted));
+            set.volumes.iter().map(|it| self.copying.lease_status(&set.agent, &it.id, is_wanted));
         let are_all = |status: LeaseStatus| statuses.clone().all(|it| it == Some(&status));
         let is_absent = statuses.clone().any(|it| it == Some(&LeaseStatus::Absent));
         let failure = statuses
@@ -60,9 +42,30 @@ impl Volumes {
         let problem = problem.filter(|_| is_wanted && lease != Lease::On);
         let has_changed = lease != set.copies.lease || problem.is_some() != known.is_some();
         if has_changed {
-            self.conclude(cx, set, Activity::Lease, problem, |it| it.lease = lease);
-            self.copying.channels.hasten(&set.agent);
+            self.store().finish_activity(set, Activity::Lease, problem, |it| it.lease = lease);
+            self.copying.channels.mark_due(&set.agent);
         }
         has_changed
+    }
+}
+
+impl View<'_> {
+    /// Whether every lease of an agent has ended.
+    pub(super) fn is_fenced(&self, cx: &Context, agent: &AgentId) -> bool {
+        self.copying.channels.silence(cx, agent) >= LEASE + MARGIN
+    }
+
+    pub(super) fn wants_lease(&self, set: &VolumeSet) -> bool {
+        set.is_held()
+            && set.is_confirmed
+            && self.inventory.protection_of(&set.owner).restore_on_loss
+    }
+
+    /// Whether the agent would refuse a launch only because it has restarted, and has not got the lease again yet.
+    pub(in crate::volumes) fn awaits_lease(&self, set: &VolumeSet) -> bool {
+        let mut statuses =
+            set.volumes.iter().map(|it| self.copying.lease_status(&set.agent, &it.id, true));
+        set.copies.lease == Lease::On
+            && statuses.any(|it| matches!(it, None | Some(LeaseStatus::Pending)))
     }
 }

@@ -1,7 +1,6 @@
 //! Reads from the repositories which snapshots exist, when the records may be behind.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use model::AgentId;
@@ -10,25 +9,15 @@ use wire::volumes::{Activity, Reason};
 
 use crate::copies::{Duty, Holder, Reading, Series, SnapshotRequest, Taken};
 use crate::parts::Timer;
-use crate::{Conflict, Context, VolumeSet, Volumes};
+use crate::volumes::handlers::SnapshotHandler;
+use crate::{Conflict, VolumeSet};
 
 /// The wait before a place that has not answered is tried again.
 const RETRY: Duration = Duration::from_secs(60);
 /// The wait for an agent that can list.
 const POLL: Duration = Duration::from_secs(1);
 
-impl Volumes {
-    /// Has every place listed in which `set` may have snapshots.
-    pub(in crate::volumes) fn doubt_snapshots(&self, set: &mut VolumeSet, is_offsite: bool) {
-        let is_offsite = is_offsite || self.inventory.protection_of(&set.owner).offsite;
-        let Some(series) = &mut Arc::make_mut(&mut set.copies).series else { return };
-        let offsite = (is_offsite || series.is_offsite()).then_some(Place::Offsite);
-        series.unlisted =
-            series.holders.iter().filter_map(|it| it.place.clone()).chain(offsite).collect();
-        (series.wanted, series.queued, series.reading, series.complete_up_to) = Default::default();
-        (series.is_pruning, series.awaits_listing) = (false, true);
-    }
-
+impl SnapshotHandler<'_> {
     /// Remembers who holds which repository, since a holder may have been chosen after the backup.
     pub(in crate::volumes) fn note_repositories(&mut self, agent: &AgentId, findings: &Findings) {
         for name in findings.repositories.iter().filter(|_| self.resync.was_ever_restored()) {
@@ -41,7 +30,6 @@ impl Volumes {
     /// a lost volume stay, since the old disk may yet return with the only copy.
     pub(in crate::volumes) fn forget_vanished_copies(
         &mut self,
-        cx: &mut Context,
         agent: &AgentId,
         findings: &Findings,
     ) {
@@ -56,7 +44,7 @@ impl Volumes {
                 && !self.inventory.is_lost(set)
         });
         for set in Vec::from_iter(concerned.cloned()) {
-            self.change_series(cx, &set, |series| {
+            self.store().change_series(&set, |series| {
                 adopt(series, place, Vec::new());
                 series.holders.retain(|it| !is_replaced(it));
             });
@@ -64,19 +52,20 @@ impl Volumes {
     }
 
     /// Returns whether the set has to wait for a listing.
-    pub(super) fn begin_due_listing(&mut self, cx: &mut Context, set: &VolumeSet) -> bool {
+    pub(super) fn begin_due_listing(&mut self, set: &VolumeSet) -> bool {
         let Some(mut series) = set.copies.series.clone() else { return false };
         let is_due = series.awaits_listing
             || (!series.unlisted.is_empty()
-                && self.has_waited(cx, &set.label, series.listed_at, RETRY));
-        if !is_due || self.is_resyncing() {
+                && self.jobs().has_elapsed(&set.label, series.listed_at, RETRY));
+        if !is_due || self.resync.is_under_way() {
             return is_due;
         }
         for (place, agent) in self.copying.found_holders.get(&series.id).into_iter().flatten() {
             if series.awaits_listing
                 && series.holders.iter().all(|it| it.place.as_ref() != Some(place))
             {
-                let (host, duty) = (self.host_of(agent), Duty::Active { failing_since: None });
+                let (host, duty) =
+                    (self.inspections.host_of(agent), Duty::Active { failing_since: None });
                 series.holders.push(Holder {
                     agent: agent.clone(),
                     host,
@@ -89,13 +78,13 @@ impl Volumes {
         let is_held =
             |place: &Place| series.holders.iter().any(|it| it.place.as_ref() == Some(place));
         series.unlisted.retain(|it| *it == Place::Offsite || is_held(it));
-        (series.reading, series.listed_at) = (Some(Reading::List), cx.wall.as_millis());
-        self.change_copies(cx, set, |it| it.series = Some(series));
+        (series.reading, series.listed_at) = (Some(Reading::List), self.cx.wall.as_millis());
+        self.store().change_copies(set, |it| it.series = Some(series));
         true
     }
 
-    pub(super) fn list_snapshots(&mut self, cx: &mut Context, set: &VolumeSet, series: &Series) {
-        let Some(result) = self.ask_for_list(cx, set, series) else { return };
+    pub(super) fn list_snapshots(&mut self, set: &VolumeSet, series: &Series) {
+        let Some(result) = self.ask_for_list(set, series) else { return };
         let failed = |problem: String| {
             series.unlisted.iter().map(|it| (it.clone(), Err(problem.clone()))).collect()
         };
@@ -120,13 +109,13 @@ impl Volumes {
         if set.is_held() && series.generation > set.lineage.generation {
             set.disk.conflict.get_or_insert(Conflict::Superseded(Reason::Lost));
         }
-        self.conclude(cx, &set, Activity::Listing, problem, |it| it.series = Some(series));
+        self.store()
+            .finish_activity(&set, Activity::Listing, problem, |it| it.series = Some(series));
     }
 
     /// Any agent can list, so the set's own machine may be lost.
     fn ask_for_list(
         &mut self,
-        cx: &mut Context,
         set: &VolumeSet,
         series: &Series,
     ) -> Option<Result<Outcome, String>> {
@@ -134,21 +123,24 @@ impl Volumes {
         let (own, others) =
             (agents.get_key_value(&set.agent), agents.iter().filter(|it| *it.0 != set.agent));
         let all = own.filter(|_| !self.inventory.is_lost(set)).into_iter().chain(others).chain(own);
-        let mut answering = all.filter(|(id, _)| !self.is_fenced(cx, id));
+        let mut answering = all.filter(|(id, _)| !self.view().is_fenced(self.cx, id));
         match answering.next().map(|(id, it)| (id.clone(), it.has_answered)) {
             Some((agent, true)) => {
                 let order = Order::List { at: series.unlisted.clone(), parts: set.volumes.len() };
                 let id = format!("{}/list-{}-{}", series.id, series.listed_at, set.label);
-                let (host, job) = (self.host_of(&agent), super::job(id, &series.id, None, order));
-                return self.pursue(cx, &set.label, (&agent, &host), job);
+                let (host, job) =
+                    (self.inspections.host_of(&agent), super::job(id, &series.id, None, order));
+                return self.jobs().run_job(&set.label, (&agent, &host), job);
             }
-            Some((agent, false)) => self.inspect(cx, &agent, None),
+            Some((agent, false)) => {
+                self.inspections.request(self.copying, self.cx.now, &agent, None)
+            }
             None if agents.is_empty() => {}
             None => {
                 return Some(Err("no agent answers; start one".to_owned()));
             }
         }
-        cx.timers.arm_by(cx.now + POLL, Timer::Copies(set.label.clone()));
+        self.cx.timers.arm_by(self.cx.now + POLL, Timer::Copies(set.label.clone()));
         None
     }
 }

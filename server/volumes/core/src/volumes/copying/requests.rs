@@ -2,127 +2,17 @@
 
 use std::sync::Arc;
 
-use model::{AppId, VolumePath};
-use wire::volumes::Protection;
-
 use super::transfer_groups::Member;
 use crate::copies::{Lease, Purpose, Reading, SnapshotRequest, Transfer};
-use crate::records::{self, Path};
+use crate::volumes::handlers::CopyHandler;
 use crate::{
-    Context, CopyChange, CopyRefusal, HostFolder, Inventory, Owner, Refusal, Restore,
-    VolumeRefusal, VolumeSet, Volumes,
+    CopyChange, CopyRefusal, HostFolder, Inventory, Owner, Refusal, Restore, VolumeRefusal,
+    VolumeSet,
 };
 
-impl Volumes {
-    /// Sets how the volumes of an app are protected. That of the root group is the default for new apps.
-    ///
-    /// # Errors
-    /// If the app does not exist, or has no volumes.
-    pub fn protect(
-        &mut self,
-        cx: &mut Context,
-        app: &AppId,
-        protection: Protection,
-    ) -> Result<(), Refusal> {
-        if app.is_root() {
-            cx.persist(records::put_default_protection(&protection));
-            self.inventory.default_protection = protection;
-            return Ok(());
-        }
-        let spec = &self.apps.get(app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?.spec;
-        let mut owners = self.inventory.named_in(spec);
-        owners.retain(Owner::is_name);
-        owners.extend(self.inventory.own_paths(app).into_iter().map(Owner::Name));
-        if owners.is_empty() && !spec.is_resident() && protection != Protection::default() {
-            return Err(CopyRefusal::NoVolumes(app.clone()).into());
-        }
-        owners.extend(owners.is_empty().then(|| app.into()));
-        owners.iter().for_each(|it| self.protect_owner(cx, it, protection));
-        Ok(())
-    }
-
-    pub(in crate::volumes) fn protect_owner(
-        &mut self,
-        cx: &mut Context,
-        owner: &Owner,
-        protection: Protection,
-    ) {
-        self.store_protection(cx, owner, protection);
-        for set in Vec::from_iter(self.inventory.of(owner).filter(|it| it.is_held()).cloned()) {
-            self.copying.wake(set.label.clone());
-            self.describe_anew(cx, Arc::unwrap_or_clone(set));
-        }
-        self.announce(cx, owner);
-    }
-
-    /// Drops the protection of a destroyed app or a deleted name, unless its data could still come back.
-    pub fn forget_owner(&mut self, cx: &mut Context, owner: &Owner) {
-        if !self.inventory.sets.contains_key(owner) {
-            self.store_protection(cx, owner, Protection::default());
-        }
-    }
-
-    /// Runs before volumes are made. An owner that holds some already may have been left unprotected on purpose.
-    ///
-    /// A rescue needs all volumes of a task, so a further one is protected like the others. So is that of a further instance.
-    pub(in crate::volumes) fn protect_by_default(&mut self, cx: &mut Context, owner: &Owner) {
-        if !self.inventory.protections.contains_key(owner)
-            && self.inventory.held_by(owner).is_none()
-        {
-            let of_path = Protection { manual_only: true, ..Protection::default() };
-            let linked = (self.inventory.is_host_path(owner).then_some(of_path))
-                .or_else(|| self.protection_of_first_instance(owner))
-                .or_else(|| self.protection_of_linked(owner));
-            self.store_protection(cx, owner, linked.unwrap_or(self.inventory.default_protection));
-        }
-    }
-
-    /// The same for a volume that was made on its own, and has now got its only user.
-    pub(in crate::volumes) fn protect_like_linked(&mut self, cx: &mut Context, owner: &Owner) {
-        if !self.inventory.protections.contains_key(owner)
-            && self.inventory.held_by(owner).is_some()
-            && self.inventory.users_of(owner).len() == 1
-            && let Some(protection) = self.protection_of_linked(owner)
-        {
-            self.protect_owner(cx, owner, protection);
-        }
-    }
-
-    fn protection_of_first_instance(&self, owner: &Owner) -> Option<Protection> {
-        let (app, _, name) = owner.path()?.instance()?;
-        self.inventory
-            .protections
-            .get(&Owner::Name(VolumePath::of_instance(&app, 1, name)?))
-            .copied()
-    }
-
-    /// The choice to go without snapshots, or without those off site, is made for each volume alone.
-    fn protection_of_linked(&self, owner: &Owner) -> Option<Protection> {
-        let linked = self.inventory.linked_sets(owner);
-        let stored = linked
-            .iter()
-            .filter(|it| it.folder.is_none())
-            .filter_map(|it| self.inventory.protections.get(&it.owner));
-        stored.map(|it| Protection { onsite_only: false, ..*it }).find(|it| !it.manual_only)
-    }
-
-    pub(in crate::volumes) fn store_protection(
-        &mut self,
-        cx: &mut Context,
-        owner: &Owner,
-        protection: Protection,
-    ) {
-        if protection != Protection::default() {
-            cx.persist(records::put_protection(owner, &protection));
-            self.inventory.protections.insert(owner.clone(), protection);
-        } else if self.inventory.protections.remove(owner).is_some() {
-            cx.persist(Path::Protection(owner.clone()).delete());
-        }
-    }
-
+impl CopyHandler<'_> {
     pub(in crate::volumes) fn change_copy(
         &mut self,
-        cx: &mut Context,
         set: &VolumeSet,
         uuid: &str,
         change: CopyChange,
@@ -137,7 +27,7 @@ impl Volumes {
                 self.inventory.check_usable(set)?;
                 let request =
                     SnapshotRequest { is_manual: true, user, ..SnapshotRequest::default() };
-                self.request_snapshots(cx, set, |_| request.clone());
+                self.snapshots().request_snapshots(set, |_| request.clone());
             }
             CopyChange::Renew { user } => {
                 self.inventory.check_usable(set)?;
@@ -147,14 +37,13 @@ impl Volumes {
                 let mut renewed = set.clone();
                 let copies = Arc::make_mut(&mut renewed.copies);
                 copies.former = copies.series.take();
-                let id = cx.wall.as_millis();
-                self.request_snapshot(
-                    cx,
+                let id = self.cx.wall.as_millis();
+                self.snapshots().request_snapshot(
                     &renewed,
                     SnapshotRequest { id, is_manual: true, user, ..SnapshotRequest::default() },
                 );
             }
-            CopyChange::Verify => self.verify(cx, set)?,
+            CopyChange::Verify => self.verify(set)?,
             CopyChange::Move { host } => {
                 self.inventory.check_usable(set)?;
                 if host.as_deref() == Some(&set.host) {
@@ -163,10 +52,10 @@ impl Volumes {
                 if host.is_none() && self.inventory.is_of_its_machine(&set.owner) {
                     return Err(CopyRefusal::OfItsMachine(set.host.to_string()).into());
                 }
-                self.begin_group(cx, set, Purpose::Move, &self.inventory.moving_with(set)?, host);
+                self.begin_group(set, Purpose::Move, &self.inventory.moving_with(set)?, host);
             }
-            CopyChange::Restore(restore) => self.restore_snapshot(cx, set, restore)?,
-            CopyChange::Import(stream) => self.import(cx, set, stream)?,
+            CopyChange::Restore(restore) => self.restore_snapshot(set, restore)?,
+            CopyChange::Import(stream) => self.import(set, stream)?,
             CopyChange::Export(stream) => self.export(set, uuid, stream)?,
             CopyChange::Cancel => {
                 match set.copies.transfer.as_ref().ok_or(CopyRefusal::NoTransfer)?.purpose {
@@ -177,35 +66,30 @@ impl Volumes {
                     Purpose::Move
                     | Purpose::Restore { .. }
                     | Purpose::Copy { .. }
-                    | Purpose::Import => self.abandon(cx, set, None),
+                    | Purpose::Import => self.abort_transfer(set, None),
                 }
             }
         }
         Ok(())
     }
 
-    fn verify(&mut self, cx: &mut Context, set: &VolumeSet) -> Result<(), CopyRefusal> {
+    fn verify(&mut self, set: &VolumeSet) -> Result<(), CopyRefusal> {
         self.inventory.check_usable(set)?;
         let series = set.copies.series.as_ref().filter(|it| !it.taken.is_empty());
         match series.ok_or(CopyRefusal::NoSnapshots)?.reading {
             Some(Reading::Verify) => {}
             Some(Reading::List | Reading::Check) | None => {
-                self.begin_check(cx, set, Reading::Verify)
+                self.snapshots().begin_check(set, Reading::Verify)
             }
         }
         Ok(())
     }
 
-    fn restore_snapshot(
-        &mut self,
-        cx: &mut Context,
-        set: &VolumeSet,
-        restore: Restore,
-    ) -> Result<(), Refusal> {
+    fn restore_snapshot(&mut self, set: &VolumeSet, restore: Restore) -> Result<(), Refusal> {
         let purpose = self.inventory.plan_restore(set, &restore)?;
         let owner = restore.to.clone().unwrap_or_else(|| set.owner.clone());
         match &owner {
-            _ if self.can_take(&owner, set) => {}
+            _ if self.view().can_take(&owner, set) => {}
             Owner::Name(_) => Err(CopyRefusal::Several)?,
             Owner::App(app) if self.apps.get(app).is_none() => {
                 Err(Refusal::AppUnknown(app.clone()))?
@@ -225,13 +109,13 @@ impl Volumes {
         let host = restore.host.or_else(|| stays.then(|| set.host.to_string()));
         // A person's choice goes before a rescue.
         for label in others.iter().flatten().map(|(it, _)| &it.label).chain([&set.label]) {
-            self.set(label).iter().for_each(|it| self.abandon(cx, it, None));
+            self.sets.get(label).cloned().iter().for_each(|it| self.abort_transfer(it, None));
         }
         if let Some(others) = others {
-            self.begin_group(cx, set, purpose, &others, host);
+            self.begin_group(set, purpose, &others, host);
         } else {
-            let transfer = Transfer { owner, ..self.new_transfer(cx, set, purpose, host) };
-            self.begin_transfer(cx, set, transfer);
+            let transfer = Transfer { owner, ..self.new_transfer(set, purpose, host) };
+            self.begin_transfer(set, transfer);
         }
         Ok(())
     }

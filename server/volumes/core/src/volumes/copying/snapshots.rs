@@ -7,10 +7,11 @@ use std::time::Duration;
 use model::copying::{Job, Order, Outcome, Place, Room, Stored, Tags};
 use wire::volumes::Activity;
 
+use crate::VolumeSet;
 use crate::copies::pacing::{RETRY, Urgency};
 use crate::copies::{Duty, Reading, Series, SnapshotRequest, Taken, thinning};
 use crate::parts::Timer;
-use crate::{Context, VolumeSet, Volumes};
+use crate::volumes::handlers::SnapshotHandler;
 
 const SUSPECT: &str = "the last check of its repositories has failed, so this snapshot may not be restorable; run `ekiden volume \
     verify`, and if that fails too, take a snapshot with --new_repository";
@@ -21,51 +22,44 @@ const AUTOMATIC_STAGING: Duration = Duration::from_secs(12 * 3_600);
 /// A first snapshot of a volume that is younger than this shows it before its program has set it up.
 const BLANK_MS: i64 = 60_000;
 /// The second then follows after so long, and not only after a day.
-const SETTLING: Duration = Duration::from_secs(900);
+const SECOND_SNAPSHOT_DELAY: Duration = Duration::from_secs(900);
 /// Pruning reads the whole index, so frequent schedules do it only for so many snapshots at a time.
 const PRUNED_TOGETHER: u32 = 8;
 const FREQUENT_SECONDS: u32 = 1_800;
 /// How often a snapshot looks whether one of a linked volume has ended without a job.
 const TURN_POLL: Duration = Duration::from_secs(5);
 
-impl Volumes {
-    /// Whether the cluster has an off-site repository, which then gets the snapshots of all volumes.
-    pub fn set_offsite(&mut self, has_offsite: bool) {
-        if std::mem::replace(&mut self.inventory.has_offsite, has_offsite) != has_offsite {
-            self.sets.labels().for_each(|it| self.copying.wake(it.clone()));
-        }
-    }
-
-    /// The off-site repository has a new location, which has none of the snapshots so far.
-    pub fn offsite_moved(&mut self, cx: &mut Context) {
+impl SnapshotHandler<'_> {
+    /// See [`crate::Volumes::offsite_moved`].
+    pub(in crate::volumes) fn offsite_moved(&mut self) {
         for set in Vec::from_iter(self.sets.all().cloned()) {
             let is_concerned = set.is_held() && self.inventory.goes_offsite(&set.owner);
             if is_concerned && set.copies.series.as_ref().is_some_and(|it| it.queued.is_none()) {
                 // A queued request waits for a transfer or another snapshot, and outlasts a failover.
                 let request =
-                    SnapshotRequest { id: cx.wall.as_millis(), ..SnapshotRequest::default() };
-                self.change_series(cx, &set, |it| it.queued = Some(request));
+                    SnapshotRequest { id: self.cx.wall.as_millis(), ..SnapshotRequest::default() };
+                self.store().change_series(&set, |it| it.queued = Some(request));
             }
         }
     }
 
-    pub(super) fn begin_due_snapshot(&mut self, cx: &mut Context, set: &VolumeSet) {
+    pub(super) fn begin_due_snapshot(&mut self, set: &VolumeSet) {
         let is_usable = set.is_held()
             && set.is_confirmed
             && !self.inventory.is_lost(set)
             && !self.inventory.only_reads(set);
         if let Some(queued) = set.copies.series.as_ref().and_then(|it| it.queued.as_ref()) {
-            return self.request_snapshot(cx, set, queued.clone());
+            return self.request_snapshot(set, queued.clone());
         }
-        if self.advance_automatic(cx, set) {
+        if self.advance_automatic(set) {
             return;
         }
         let Some(wait) = self.next_snapshot_after(set).filter(|_| is_usable) else { return };
         let last = set.copies.series.as_ref().map(|it| it.last_id);
-        if last.is_none_or(|it| self.has_waited(cx, &set.label, it, wait))
+        if last.is_none_or(|it| self.jobs().has_elapsed(&set.label, it, wait))
             && self.in_step_with(set).iter().all(|it| !it.copies.is_busy())
         {
-            self.request_snapshots(cx, set, |_| SnapshotRequest::default());
+            self.request_snapshots(set, |_| SnapshotRequest::default());
         }
     }
 
@@ -73,7 +67,7 @@ impl Volumes {
     /// snapshots have to show the same moment.
     pub(super) fn in_step_with(&self, set: &VolumeSet) -> Vec<Arc<VolumeSet>> {
         let schedule = |it: &VolumeSet| self.inventory.protection_of(&it.owner).schedule();
-        // It does not ask for a copy of a path, and may be that of a deployer.
+        // A manual request for an ordinary volume may come from a deployer, so it must not copy a path of the machine.
         let is_ordinary_request =
             set.folder.is_none() && self.inventory.protection_of(&set.owner).manual_only;
         let mut all = self.inventory.neighbours(set);
@@ -89,15 +83,14 @@ impl Volumes {
     /// Asks for a snapshot of `set` and of those that are in step with it. The requests get one id.
     pub(super) fn request_snapshots(
         &mut self,
-        cx: &mut Context,
         set: &VolumeSet,
         request: impl Fn(&VolumeSet) -> SnapshotRequest,
     ) {
         let others = self.in_step_with(set);
         let all = || others.iter().map(|it| &**it).chain([set]);
         let earliest = all().flat_map(|it| &it.copies.series).map(|it| it.last_id + 1);
-        let id = earliest.fold(cx.wall.as_millis(), i64::max);
-        all().for_each(|it| self.request_snapshot(cx, it, SnapshotRequest { id, ..request(it) }));
+        let id = earliest.fold(self.cx.wall.as_millis(), i64::max);
+        all().for_each(|it| self.request_snapshot(it, SnapshotRequest { id, ..request(it) }));
     }
 
     /// How long after the last attempt another is due, if ever.
@@ -118,20 +111,15 @@ impl Volumes {
             (true, true) => Some(every.map_or(RETRY, |it| it.min(RETRY))),
             (false, _) if is_complete => None,
             (false, true) => every.map(|it| it.min(RETRY)),
-            (false, false) if is_blank => every.map(|it| it.min(SETTLING)),
+            (false, false) if is_blank => every.map(|it| it.min(SECOND_SNAPSHOT_DELAY)),
             (false, false) => every,
         }
     }
 
-    pub(super) fn request_snapshot(
-        &mut self,
-        cx: &mut Context,
-        set: &VolumeSet,
-        request: SnapshotRequest,
-    ) {
-        let (wall, known) = (cx.wall, set.copies.series.clone());
+    pub(super) fn request_snapshot(&mut self, set: &VolumeSet, request: SnapshotRequest) {
+        let (wall, known) = (self.cx.wall, set.copies.series.clone());
         let mut series = known.unwrap_or_else(|| Series {
-            id: self.env.entropy.random_uuid(),
+            id: self.entropy.random_uuid(),
             since: wall,
             ..Series::default()
         });
@@ -148,23 +136,14 @@ impl Volumes {
         } else {
             (series.last_id, series.wanted, series.queued) = (request.id, Some(request), None);
         }
-        self.change_copies(cx, set, |it| it.series = Some(series));
-    }
-
-    pub(super) fn change_series(
-        &mut self,
-        cx: &mut Context,
-        set: &VolumeSet,
-        change: impl FnOnce(&mut Series),
-    ) {
-        self.change_copies(cx, set, |it| it.series.iter_mut().next().map_or((), change));
+        self.store().change_copies(set, |it| it.series = Some(series));
     }
 
     /// Goes on with the pruning, the snapshot or the reading that is under way.
-    pub(super) fn advance_series(&mut self, cx: &mut Context, set: &VolumeSet) {
+    pub(super) fn advance_series(&mut self, set: &VolumeSet) {
         let Some(series) = &set.copies.series else { return };
         if series.reading == Some(Reading::List) {
-            return self.list_snapshots(cx, set, series);
+            return self.list_snapshots(set, series);
         }
         if self.inventory.is_lost(set) || !set.is_held() {
             let problem = series
@@ -183,19 +162,19 @@ impl Volumes {
             };
             series.unlisted.retain(|it| !unreported.contains(it));
             series.unlisted.extend(unreported);
-            return self.conclude(cx, set, Activity::Snapshot, problem, |it| {
+            return self.store().finish_activity(set, Activity::Snapshot, problem, |it| {
                 it.series = it.former.take().or(Some(series))
             });
         }
         match &series.wanted {
             _ if self.inventory.only_reads(set) && series.reading.is_none() => {
-                self.change_series(cx, set, |it| {
+                self.store().change_series(set, |it| {
                     (it.wanted, it.queued, it.is_pruning) = Default::default()
                 });
             }
-            _ if series.is_pruning => self.prune(cx, set, series),
-            Some(request) => self.take(cx, set, series, request),
-            None => self.check(cx, set, series),
+            _ if series.is_pruning => self.prune(set, series),
+            Some(request) => self.take_snapshot(set, series, request),
+            None => self.run_check(set, series),
         }
     }
 
@@ -204,10 +183,10 @@ impl Volumes {
     fn unreported_places(&self, set: &VolumeSet, series: &Series) -> Vec<Place> {
         let mut places = self.places(set, series);
         let has_begun =
-            |request| self.copying.channels.status(&set.agent, &take_id(series, request)).is_some();
+            |request| self.copying.job_status(&set.agent, &take_id(series, request)).is_some();
         let is_uploading =
             places.pop() == Some(Place::Offsite) && series.wanted.as_ref().is_some_and(has_begun);
-        // Without the same snapshot of a linked volume, this one would part their moments.
+        // If a linked volume lacks this snapshot, using it would restore the two to different moments.
         let lacks_it = |it: &Series| it.last_id == series.last_id && it.base != Some(it.last_id);
         let is_last =
             !self.inventory.neighbours(set).iter().flat_map(|it| &it.copies.series).any(lacks_it);
@@ -221,33 +200,24 @@ impl Volumes {
         active.filter_map(|it| it.place.clone()).chain(offsite).collect()
     }
 
-    fn take(
-        &mut self,
-        cx: &mut Context,
-        set: &VolumeSet,
-        series: &Series,
-        request: &SnapshotRequest,
-    ) {
+    fn take_snapshot(&mut self, set: &VolumeSet, series: &Series, request: &SnapshotRequest) {
         let id = take_id(series, request);
-        let has_begun = self.copying.channels.status(&set.agent, &id).is_some();
+        let has_begun = self.copying.job_status(&set.agent, &id).is_some();
         // Linked volumes take turns, the oldest request first: the end of one pause would end the other too.
         let (others, turn) = (self.inventory.neighbours(set), (request.id, &set.label));
-        let requested = |it: &VolumeSet| {
-            it.copies
-                .series
-                .as_ref()
-                .map(|it| [&it.wanted, &it.queued].map(|it| Some(it.as_ref()?.id)))
-                .unwrap_or_default()
+        let requested = |other: &VolumeSet| {
+            let Some(series) = &other.copies.series else { return [None, None] };
+            [&series.wanted, &series.queued].map(|request| Some(request.as_ref()?.id))
         };
         let is_first =
             |it: &Arc<VolumeSet>| requested(it)[0].is_some_and(|id| (id, &it.label) < turn);
-        if !has_begun && (!self.has_holders(cx, set, series) || others.iter().any(is_first)) {
-            cx.timers.arm_by(cx.now + TURN_POLL, Timer::Copies(set.label.clone()));
+        if !has_begun && (!self.has_holders(set, series) || others.iter().any(is_first)) {
+            self.cx.timers.arm_by(self.cx.now + TURN_POLL, Timer::Copies(set.label.clone()));
             return;
         }
         let to = self.places(set, series);
         let result = if to.is_empty() {
-            Err(self.copying.case(&set.label).refusal.take().unwrap_or_else(|| {
+            Err(self.copying.state(&set.label).refusal.take().unwrap_or_else(|| {
                 "no other agent can hold the snapshot; add one, or use an off-site repository"
                     .to_owned()
             }))
@@ -255,12 +225,12 @@ impl Volumes {
             let with = others.iter().filter(|it| requested(it).contains(&Some(request.id)));
             let job =
                 self.take_job(set, (series, request), to, &Vec::from_iter(with.map(|it| &**it)));
-            let Some(result) = self.pursue(cx, &set.label, (&set.agent, &set.host), job) else {
+            let Some(result) = self.jobs().run_job(&set.label, (&set.agent, &set.host), job) else {
                 return;
             };
             result
         };
-        let work_ms = self.work_time(cx, &set.label).as_millis().try_into().unwrap_or(u64::MAX);
+        let work_ms = self.jobs().work_time(&set.label).as_millis().try_into().unwrap_or(u64::MAX);
         let mut series = Series { wanted: None, work_ms, ..series.clone() };
         let problem = match result {
             Ok(Outcome::Copied { pause_ms, copies }) => {
@@ -270,7 +240,7 @@ impl Volumes {
                     pause_ms,
                     copies: Vec::new(),
                 };
-                self.record(cx, set, &mut series, taken, copies)
+                self.record_snapshot(set, &mut series, taken, copies)
             }
             other => other.err(),
         };
@@ -278,14 +248,17 @@ impl Volumes {
         let is_suspect =
             set.copies.former.is_none() && set.copies.problems.contains_key(&Activity::Check);
         let problem = problem.or_else(|| is_suspect.then(|| SUSPECT.to_owned()));
-        self.dismiss_holders(cx, &mut series);
+        self.remove_empty_holders(&mut series);
 
         let is_renewed = set.copies.former.is_some() && problem.is_none();
         if let Some(former) = set.copies.former.clone() {
             let dropped = if is_renewed { former } else { std::mem::replace(&mut series, former) };
-            dropped.holders.iter().for_each(|it| self.discard(cx, &it.agent, &dropped.id, None));
+            dropped
+                .holders
+                .iter()
+                .for_each(|it| self.store().discard(&it.agent, &dropped.id, None));
         }
-        self.conclude(cx, set, Activity::Snapshot, problem, |it| {
+        self.store().finish_activity(set, Activity::Snapshot, problem, |it| {
             (it.series, it.former) = (Some(series), None);
             it.problems.retain(|of, _| !is_renewed || *of == Activity::Lease);
         });
@@ -331,9 +304,8 @@ impl Volumes {
     }
 
     /// Adds a snapshot if it has arrived anywhere, and returns what is wrong with its copies.
-    fn record(
+    fn record_snapshot(
         &self,
-        cx: &Context,
         set: &VolumeSet,
         series: &mut Series,
         mut taken: Taken,
@@ -347,7 +319,7 @@ impl Volumes {
         for (place, stored) in copies {
             for holder in series.holders.iter_mut().filter(|it| it.place.as_ref() == Some(&place)) {
                 if let Duty::Active { failing_since } = &mut holder.duty {
-                    *failing_since = stored.is_err().then(|| failing_since.unwrap_or(cx.wall));
+                    *failing_since = stored.is_err().then(|| failing_since.unwrap_or(self.cx.wall));
                 }
             }
             match stored {
@@ -393,9 +365,10 @@ impl Volumes {
         (!problems.is_empty()).then(|| problems.join("; "))
     }
 
-    fn prune(&mut self, cx: &mut Context, set: &VolumeSet, series: &Series) {
+    fn prune(&mut self, set: &VolumeSet, series: &Series) {
         let newest = series.taken.last();
-        let crowded = series.holders.iter().filter(|it| self.room_of(&it.agent) != Room::Ample);
+        let crowded =
+            series.holders.iter().filter(|it| self.inspections.room_of(&it.agent) != Room::Ample);
         let automatic_bytes = crowded.clone().next().map(|_| 0);
         let at = newest.iter().flat_map(|it| &it.copies).map(|(at, _)| at);
         let at = BTreeSet::from_iter(at.chain(crowded.flat_map(|it| &it.place)).cloned());
@@ -408,12 +381,14 @@ impl Volumes {
             Order::Thin { forget: elsewhere.take(&at), at, up_to: 0, keep: Vec::new() },
         );
         if let Some(result) =
-            self.pursue(cx, &set.label, (&set.agent, &set.host), Job { automatic_bytes, ..job })
+            self.jobs().run_job(&set.label, (&set.agent, &set.host), Job { automatic_bytes, ..job })
         {
             // What a failure leaves goes with the next pruning.
             let unwanted = if result.is_ok() { elsewhere } else { series.unwanted.clone() };
             let series = Series { is_pruning: false, unpruned: 0, unwanted, ..series.clone() };
-            self.conclude(cx, set, Activity::Thinning, result.err(), |it| it.series = Some(series));
+            self.store().finish_activity(set, Activity::Thinning, result.err(), |it| {
+                it.series = Some(series)
+            });
         }
     }
 }

@@ -4,15 +4,11 @@ use model::copying::{Job, Order};
 use wire::volumes::{Activity, Doubt};
 
 use crate::copies::{Purpose, Transfer};
-use crate::{Context, CopyRefusal, Export, VolumeSet, Volumes};
+use crate::volumes::handlers::CopyHandler;
+use crate::{CopyRefusal, Export, VolumeSet};
 
-impl Volumes {
-    pub(super) fn import(
-        &mut self,
-        cx: &mut Context,
-        set: &VolumeSet,
-        stream: String,
-    ) -> Result<(), CopyRefusal> {
+impl CopyHandler<'_> {
+    pub(super) fn import(&mut self, set: &VolumeSet, stream: String) -> Result<(), CopyRefusal> {
         self.inventory.check_usable(set)?;
         self.check_streams(set)?;
         if set.volumes.len() > 1 {
@@ -20,21 +16,22 @@ impl Volumes {
         }
         // A volume that has never been used needs no second one beside it.
         let target = (set.incarnation == 0).then(|| (set.label.clone(), set.host.clone()));
-        let transfer = self.new_transfer(cx, set, Purpose::Import, Some(set.host.to_string()));
-        self.begin_transfer(cx, set, Transfer { id: stream, target, ..transfer });
+        let transfer = self.new_transfer(set, Purpose::Import, Some(set.host.to_string()));
+        self.begin_transfer(set, Transfer { id: stream, target, ..transfer });
         Ok(())
     }
 
     /// Goes on with an import into `set` itself.
-    pub(super) fn fill_unused(&mut self, cx: &mut Context, set: &VolumeSet, transfer: &Transfer) {
+    pub(super) fn fill_unused(&mut self, set: &VolumeSet, transfer: &Transfer) {
         let job = super::job(transfer.id.clone(), &transfer.id, Some(set), Order::Import);
-        if let Some(result) = self.pursue(cx, &set.label, (&set.agent, &set.host), job) {
+        if let Some(result) = self.jobs().run_job(&set.label, (&set.agent, &set.host), job) {
             let set = VolumeSet { incarnation: result.is_ok().into(), ..set.clone() };
-            self.conclude(cx, &set, Activity::Restore, result.err(), |it| it.transfer = None);
+            self.store()
+                .finish_activity(&set, Activity::Restore, result.err(), |it| it.transfer = None);
         }
     }
 
-    /// A kept or doubted volume may be exported too: that is how a person finds out what it has.
+    /// A kept or unverified volume may be exported too: that is how a person finds out what it has.
     pub(super) fn export(
         &mut self,
         set: &VolumeSet,
@@ -56,7 +53,7 @@ impl Volumes {
     }
 
     /// Returns whether a clone for an export is being made.
-    pub(super) fn advance_export(&mut self, cx: &mut Context, set: &VolumeSet) -> bool {
+    pub(super) fn advance_export(&mut self, set: &VolumeSet) -> bool {
         let export = self.inventory.exports.get(&set.label).filter(|it| it.outcome.is_none());
         let Some(export) = export.cloned() else { return false };
         let order = Order::Export {
@@ -66,7 +63,7 @@ impl Volumes {
             volumes: vec![export.volume.clone()],
             ..super::job(export.stream.clone(), &export.stream, None, order)
         };
-        if let Some(result) = self.pursue(cx, &set.label, (&set.agent, &set.host), job) {
+        if let Some(result) = self.jobs().run_job(&set.label, (&set.agent, &set.host), job) {
             self.inventory
                 .exports
                 .insert(set.label.clone(), Export { outcome: Some(result.map(drop)), ..export });
