@@ -6,11 +6,14 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::changes::{AppPreview, Kind};
+use crate::changes::{AppPreview, Difference, Kind};
 use crate::volumes::LeftBehind;
 
 /// The id of a group follows.
 pub const PATH: &str = "/ekiden/v1/projects";
+
+/// `POST` of `/KIND/ID` below this returns the [`Plan`] of a deploy. It changes nothing.
+pub const PLAN_PATH: &str = "/ekiden/v1/plan";
 
 /// The most bytes of a [`Source`], as JSON.
 pub const MAX_SOURCE_BYTES: usize = 200 * 1_024;
@@ -145,6 +148,31 @@ pub struct Project {
     pub source: Option<Source>,
 }
 
+/// What a deploy is of, which decides the requests that carry it out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DeployKind {
+    App,
+    Pod,
+    Job,
+    /// A group for `/v2/groups`, whose jobs are stored one by one.
+    Group,
+    /// A group that changes as one, through [`PATH`].
+    Project,
+}
+
+impl DeployKind {
+    /// The part of the path after [`PLAN_PATH`].
+    pub fn name(self) -> &'static str {
+        ["app", "pod", "job", "group", "project"][self as usize]
+    }
+
+    /// The reverse of [`Self::name`].
+    pub fn named(name: &str) -> Option<Self> {
+        let all = [Self::App, Self::Pod, Self::Job, Self::Group, Self::Project];
+        all.into_iter().find(|kind| kind.name() == name)
+    }
+}
+
 /// The answer to a dry run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -152,6 +180,7 @@ pub struct Plan {
     /// Whether the request would do nothing at all.
     pub is_empty: bool,
     pub apps: Vec<AppPreview>,
+    /// Outside a project, each comes after the jobs in its `after`, so they can be stored in this order.
     pub jobs: Vec<Item>,
     pub secrets: Vec<Item>,
     /// The jobs that would run after the apps.
@@ -163,9 +192,18 @@ pub struct Plan {
     /// Where programs would start empty beside their data. The request needs a `data` that settles each.
     #[serde(default)]
     pub left_behind: Vec<LeftBehind>,
-    /// That of the group. A request with `revision=` is refused if the group has another by then.
+    /// That of a project's group. A request with `revision=` is refused if the group has another by then.
     #[serde(default)]
     pub revision: String,
+    /// Sentences about the jobs that change, such as for a cron line that is often misunderstood.
+    #[serde(default)]
+    pub warnings: Vec<String>,
+    /// The dependencies at which the caller has no app or job, each with a member that has it. Deployments ignore them.
+    #[serde(default)]
+    pub unknown_dependencies: BTreeMap<String, String>,
+    /// The jobs of the group that stay although the deploy does not name them.
+    #[serde(default)]
+    pub unlisted_jobs: Vec<String>,
 }
 
 /// A job or a secret that would change.
@@ -174,4 +212,10 @@ pub struct Item {
     pub id: String,
     /// `create`, `update` or `delete`.
     pub kind: Kind,
+    /// For a job that a deploy stores. The members of its `task` have no prefix.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub diff: Vec<Difference>,
+    /// For the same: each schedule in words, with its next runs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub schedules: Vec<String>,
 }

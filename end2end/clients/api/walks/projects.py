@@ -30,7 +30,18 @@ PROJECT: Json = {
 }
 
 
+def plan_each_kind(apps: Api) -> None:
+    job: Json = {"schedules": [{"cron": "0 3 * * *"}], "task": {"cmd": "true", "container": CONTAINER}}
+    assert apps("planDeploy", IDLE, kind="app", id=f"{GROUP}/web", values=True).json["apps"][0]["diff"]
+    pod = PROJECT["group"]["pods"][0] | {"id": f"{GROUP}/pod"}
+    assert apps("planDeploy", pod, kind="pod", id=f"{GROUP}/pod").json["apps"]
+    assert apps("planDeploy", job | {"id": f"{GROUP}/a"}, kind="job", id=f"{GROUP}/a").json["jobs"][0]["schedules"]
+    assert apps("planDeploy", {"group": {}, "jobs": [job | {"id": "a"}]}, kind="group", id=GROUP).json["jobs"]
+    assert apps("planDeploy", PROJECT, kind="project", id=GROUP).json["secrets"]
+
+
 def walk(apps: Api, cluster: Api) -> None:
+    plan_each_kind(apps)
     plan = apps("deployProject", PROJECT, group=GROUP, dryRun=True).json
     first = apps("deployProject", PROJECT, group=GROUP, revision=plan["revision"]).json["version"]
     assert apps("getProject", group=GROUP, version=first).json["source"]

@@ -90,7 +90,8 @@ pub(super) async fn destroy(
     let id = &of.id;
     ensure!(!id.is_root(), "/ is every app of the cluster; name an app or a group");
     let (kind, rows) = api.find(id).await?;
-    super::jobs::deploy::warn_of_others(api, id, |_| false).await;
+    let jobs = api.jobs_within(id).await.unwrap_or_default();
+    super::jobs::warn_of_remaining(&Vec::from_iter(jobs.into_iter().map(|job| job.id)));
     super::project::down::tell_leftovers(api, id).await;
     if !is_confirmed {
         rows.iter()

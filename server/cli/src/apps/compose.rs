@@ -9,17 +9,14 @@ mod warnings;
 use std::path::absolute;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
-use compose::{
-    Input, Kind, Member, Problem, Project, Resolved, Translation, Wanted, has_unkept_volumes,
-    translate,
-};
+use compose::{Input, Kind, Member, Problem, Project, Resolved, Translation, Wanted, translate};
 use model::PathId;
 
 use super::content::{self, Release, Trees, Wish};
 use super::definition::{Definition, Source};
-use super::project::{self, Extras};
+use super::deploy::{self, Extras, Request};
 use super::report::{Action, Change, Report};
-use super::{Api, finding};
+use super::{Api, finding, project};
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget, Tool};
 use crate::output::{inert_lines, warn};
 use crate::volumes::warnings::tell_new;
@@ -34,7 +31,7 @@ pub(super) async fn run(
     let mut input = input(sources, &trees, &flags.compose)?;
     input.allows_unknown_keys = flags.allow_unknown_keys;
     let group = checked_group(&input, flags)?;
-    let api = &Api::connect(target).await?;
+    let api = &deploy::connect(target).await?;
     let mut release = Release::new(api, &trees, content::listing(api).await?);
     release.is_verbose = flags.verbose;
     Box::pin(learn(api, &group, &mut input, &mut release)).await?;
@@ -69,7 +66,8 @@ pub(super) async fn run(
     let included = included.iter().map(|it| trees.locate(it));
     let source = project::source::of(sources, included.collect(), &input.profiles)?;
     let extras = Extras { source, is_partial: !input.only.is_empty(), ..extras(&project, flags) };
-    let changes = Box::pin(project::deploy(api, &definition, extras, flags, &release)).await?;
+    let request = Request::project(&definition, extras);
+    let changes = Box::pin(deploy::carry_out(api, &request, flags, &release)).await?;
     let mut report = Report { changes, ..Report::default() };
     if !flags.dry_run && !flags.waiting.detach {
         Box::pin(tell_new(&api.client, &group, &input.volumes)).await;
@@ -148,10 +146,6 @@ async fn learn(
             api.images_like("traefik").await?.iter().any(|it| compose::is_traefik(it));
     }
     Box::pin(super::domains::learn(api, group, input)).await?;
-    ensure!(
-        !(api.client.is_cluster_older() && input.deployed.values().any(has_unkept_volumes)),
-        "this deploy replaces the containers of {group}, and only an upgraded cluster keeps the data in their VOLUMEs; upgrade the cluster, or use its own `ekiden`"
-    );
     for (name, json) in input.deployed.iter().chain(&input.deployed_jobs) {
         release.deployed.insert(PathId::resolve(name, group)?, json.clone());
     }

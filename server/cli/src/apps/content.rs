@@ -53,11 +53,6 @@ impl<'a> Release<'a> {
         Self { api, trees, listing, deployed, declared, is_verbose: false, images }
     }
 
-    /// Whether the store lacks something that the definition brings along.
-    pub(super) fn has_news(&self, definition: &Definition) -> bool {
-        self.claims(definition).iter().any(|(root, ..)| self.item(*root).is_none())
-    }
-
     /// Refuses a definition that needs a store which takes nothing.
     pub(super) fn check(&self, definition: &Definition) -> Result<()> {
         let mut claims = self.claims(definition).into_iter();

@@ -8,16 +8,17 @@ mod yaml;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use host::clock::Clock;
 use jobs_core::dialect::{self, Dialect};
 use model::PathId;
 use serde_json::Value;
 use wire::hidden::{HIDDEN, first_mask};
+use wire::jobs::Job;
 use wire::marathon::additions::{CONFIG_FILES, spell_out, workloads};
 use wording::unknown::{dropped, members, unknown, unknown_in_group};
 
 pub(super) use self::file::{Source, decode};
-use super::jobs::deploy::translated;
 use super::{Api, Kind};
 
 const LISTS: [(&str, Kind); 4] =
@@ -159,26 +160,6 @@ impl Definition {
             .collect()
     }
 
-    /// The dependencies that lead out of the file, each with something that has it.
-    pub(super) fn outer_dependencies(&self) -> BTreeMap<PathId, &PathId> {
-        let mut all = BTreeMap::new();
-        for part @ Part { id, kind, .. } in &self.parts {
-            let base = id.parent().filter(|_| *kind != Kind::Group).unwrap_or_else(|| id.clone());
-            let listed = self.json_of(part)["dependencies"].as_array().into_iter().flatten();
-            all.extend(
-                listed.filter_map(|it| Some((PathId::resolve(it.as_str()?, &base).ok()?, id))),
-            );
-        }
-        for id in self
-            .parts
-            .iter()
-            .flat_map(|it| std::iter::successors(Some(it.id.clone()), PathId::parent))
-        {
-            all.remove(&id);
-        }
-        all
-    }
-
     /// A sentence for each script that cannot start, because the kernel takes the CR for a part of its interpreter's name.
     pub(super) fn broken_scripts(&self) -> Vec<String> {
         let (mut json, mut all) = (self.json.clone(), Vec::new());
@@ -263,6 +244,15 @@ impl Definition {
         all.retain(|(_, pointer)| self.json.pointer(pointer).is_some());
         all
     }
+}
+
+/// What a file of Metronome or Chronos makes of the job `old`, in our form; `None` for any other file.
+fn translated(json: &Value, old: Option<&Job>) -> Result<Option<Value>> {
+    if matches!(Dialect::of(json), None | Some(Dialect::Own)) {
+        return Ok(None);
+    }
+    let read = dialect::read(json, old.and_then(jobs_core::Job::seen_as).as_ref(), Clock.wall());
+    read.map(|job| Some(serde_json::json!(job))).map_err(|error| anyhow!(error.explained()))
 }
 
 fn collect(

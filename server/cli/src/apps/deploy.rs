@@ -1,31 +1,32 @@
-//! `ekiden deploy`: has the cluster check a definition, shows what changes, and sends it.
+//! `ekiden deploy`: reads a file, has the cluster plan it, uploads what it needs, shows the plan, sends it and waits.
+//!
+//! Apps, pods, jobs, groups and compose projects all go through [`carry_out`]. Only the cluster works out what changes.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod request;
+mod send;
+mod show;
+
+use std::collections::BTreeMap;
 use std::path::absolute;
 
-use anyhow::{Context as _, Result, bail, ensure};
-
-use console_data::{Fit, Review};
-use http::{Method, StatusCode};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use http::StatusCode;
 use model::PathId;
 use serde_json::{Value, json};
-use wire::changes::Kind::{Create, Delete, Update};
 use wire::content::Listing;
-use wire::marathon::additions::spell_out;
-use wire::volumes::LeftBehind;
+use wire::projects::Plan;
 
+pub(super) use self::request::{Extras, Request};
+use self::send::Sender;
 use super::content::{self, Release, Trees};
 use super::definition::{Definition, Part, Source};
-use super::jobs::deploy::{Plan, warn_of_others};
-use super::order::Order;
-use super::project::{self, Extras};
 use super::report::{Change, Report};
-use super::wait::Wait;
-use super::{Api, Kind, data, diff};
+use super::{Api, Kind, data, project};
 use crate::client::Failure;
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
 use crate::output::{note, warn};
-use crate::volumes::warnings::has_data;
+
+const OLDER_CLUSTER: &str = "the cluster's leader runs an earlier release, which cannot plan a deploy, so nothing has changed; upgrade all masters, or use the cluster's own `ekiden`";
 
 pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()> {
     let flags = super::finding::complete(flags)?;
@@ -55,7 +56,7 @@ async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFl
         .iter()
         .chain(&local.warnings)
         .for_each(|it| warn(it));
-    let api = &Api::connect(target).await?;
+    let api = &connect(target).await?;
     definition.merge_with_stored(api).await?;
     flags.image.iter().try_for_each(|it| definition.set_image(it))?;
     let needs_store = !local.users.is_empty() || definition.unpinned().is_some();
@@ -88,7 +89,8 @@ async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFl
     Box::pin(release.settle_images(&mut definition, &built, flags.images.pull)).await?;
     release.check(&definition)?;
     release.check_policies(&definition, &flags.folders)?;
-    let changes = Box::pin(carry_out(api, &definition, source, flags, &release)).await?;
+    let request = Box::pin(request_for(api, &definition, source)).await?;
+    let changes = Box::pin(carry_out(api, &request, flags, &release)).await?;
     let has_image_volumes =
         definition.runnables().any(|(_, it)| !compose::image_volumes(it).is_empty());
     if !flags.dry_run && !flags.waiting.detach && (needs_store || has_image_volumes) {
@@ -97,29 +99,99 @@ async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFl
     Report { changes, ..Report::default() }.show(flags)
 }
 
-/// A group goes as one project, if the cluster takes that.
-async fn carry_out(
+/// Connects to a cluster that can plan deploys. Any other is refused before an image is built or pushed.
+pub(super) async fn connect(target: MarathonTarget) -> Result<Api> {
+    let api = Api::connect(target).await?;
+    ensure!(!api.client.is_cluster_older(), OLDER_CLUSTER);
+    Ok(api)
+}
+
+/// During an upgrade, a master of this release passes requests on to an older leader, which lacks the newer routes.
+pub(super) fn explain_missing_route(error: anyhow::Error) -> anyhow::Error {
+    let is_missing = Failure::has_status(&error, StatusCode::NOT_FOUND)
+        && error.to_string().starts_with("URI not found");
+    if is_missing { anyhow!(OLDER_CLUSTER) } else { error }
+}
+
+/// A group goes as one project, if the cluster takes that from this user.
+async fn request_for<'a>(
     api: &Api,
-    definition: &Definition,
+    definition: &'a Definition,
     source: &Source<'_>,
-    flags: &DeployFlags,
-    release: &Release<'_>,
-) -> Result<Vec<Change>> {
+) -> Result<Request<'a>> {
     let Part { id, kind, .. } = &definition.parts[0];
-    let has_contents = ["scaleBy", "version"].iter().all(|it| definition.json[it].is_null());
+    let has_contents = ["scaleBy", "version"].iter().all(|key| definition.json[key].is_null());
     let is_project = *kind == Kind::Group && has_contents && !id.is_root();
     if is_project && project::find(api, id).await?.is_some() {
         let source = project::source::of(std::slice::from_ref(source), Vec::new(), &[])?;
-        let extras = Extras { source, ..Extras::default() };
-        return Box::pin(project::deploy(api, definition, extras, flags, release)).await;
+        return Ok(Request::project(definition, Extras { source, ..Extras::default() }));
     }
+    Ok(Request::plain(definition))
+}
+
+/// The plan comes first, so that a deploy which is going to be refused uploads nothing.
+pub(super) async fn carry_out(
+    api: &Api,
+    request: &Request<'_>,
+    flags: &DeployFlags,
+    release: &Release<'_>,
+) -> Result<Vec<Change>> {
+    let definition = request.definition;
+    let plan = Box::pin(request.plan(api, flags.show_values)).await?;
+    check(request, &plan, flags)?;
+    let files = Box::pin(release.file_diffs(definition, flags)).await;
     if !flags.dry_run {
-        if release.has_news(definition) {
-            check(api, definition, flags).await?;
-        }
         release.upload(definition).await?;
+        // The user sees what changes in a folder before being asked about it.
+        files.lines().for_each(note);
+        Box::pin(release.settle(definition, &flags.folders)).await?;
     }
-    Box::pin(deploy(api, definition, flags, release)).await
+    let text = show::plan(request, &plan, flags)?;
+    if !flags.dry_run && !text.is_empty() {
+        note(&text);
+    }
+    Box::pin(data::tell(api, definition, release, (&plan.left_behind, flags.data.choice()))).await;
+    Box::pin(show::lack_of_room(api, definition, &plan)).await;
+    if flags.dry_run {
+        flags.print(&(text + &files))?;
+    } else {
+        Sender { api, request, plan: &plan, flags }.send_and_wait().await?;
+    }
+    Ok(show::changes(definition, &plan))
+}
+
+/// Stores a job if it has changed, and prints nothing.
+pub(super) async fn store_job(api: &Api, job: &Definition) -> Result<()> {
+    let plan = Box::pin(Request::plain(job).plan(api, false)).await?;
+    Box::pin(send::store_jobs(api, job, &plan)).await.map(drop)
+}
+
+/// Refuses a plan that needs a flag which the user has not given.
+fn check(request: &Request<'_>, plan: &Plan, flags: &DeployFlags) -> Result<()> {
+    let (definition, id) = (request.definition, request.id());
+    data::check(&plan.left_behind, flags.data.choice())?;
+    definition.broken_scripts().iter().for_each(|warning| warn(warning));
+    // The cluster ignores such a dependency, so a misspelt migration would be skipped.
+    for (dependency, member) in &plan.unknown_dependencies {
+        let problem = format!(
+            "{member} depends on {dependency}, where you have no app or job; check its spelling"
+        );
+        ensure!(flags.force, "{problem}, or deploy with --force");
+        warn(&problem);
+    }
+    // The plan is made before the upload, so it does not look into the store. Only the real request would.
+    if let Some(name) = definition.unpinned().filter(|_| flags.dry_run) {
+        bail!("cannot deploy {id}: no image has been pushed as {name}; use `ekiden image push`");
+    }
+    if flags.dry_run { Ok(()) } else { check_unlocked(id, plan, flags.force) }
+}
+
+pub(super) fn check_unlocked(id: &PathId, plan: &Plan, is_forced: bool) -> Result<()> {
+    ensure!(
+        is_forced || plan.locked_by.is_empty(),
+        "another deployment is changing {id}; wait for it, or replace it with --force"
+    );
+    Ok(())
 }
 
 /// The definition that the cluster has, but for its additions.
@@ -131,230 +203,4 @@ pub(super) async fn deployed(api: &Api, id: &PathId, kind: Kind) -> Result<Optio
         Err(error) if Failure::has_status(&error, StatusCode::NOT_FOUND) => Ok(None),
         json => json.map(|mut it| Some(if kind == Kind::App { it["app"].take() } else { it })),
     }
-}
-
-/// Has the cluster check a definition, and prints nothing.
-async fn check(api: &Api, definition: &Definition, flags: &DeployFlags) -> Result<()> {
-    let Part { id, kind, .. } = &definition.parts[0];
-    Box::pin(Plan::of(api, definition.jobs())).await?;
-    if *kind != Kind::Job {
-        Box::pin(plan(api, definition, flags))
-            .await
-            .with_context(|| format!("cannot deploy {id}"))?;
-    }
-    Ok(())
-}
-
-/// What the definition names in the store is there, unless this is a dry run.
-async fn deploy(
-    api: &Api,
-    definition: &Definition,
-    flags: &DeployFlags,
-    release: &Release<'_>,
-) -> Result<Vec<Change>> {
-    let Part { id, kind, .. } = &definition.parts[0];
-    let jobs = Box::pin(Plan::of(api, definition.jobs())).await?;
-    Box::pin(check_meaning(api, definition, flags)).await?;
-    let (mut diffs, mut left_behind, choice) = (BTreeMap::new(), Vec::new(), flags.data.choice());
-    if *kind != Kind::Job {
-        (diffs, left_behind) = Box::pin(plan(api, definition, flags))
-            .await
-            .with_context(|| format!("cannot deploy {id}"))?;
-    }
-    if flags.dry_run && matches!(kind, Kind::App | Kind::Pod) {
-        check_in_group(api, definition).await.with_context(|| format!("cannot deploy {id}"))?;
-    }
-    if flags.dry_run {
-        check_pushed(definition)?;
-    }
-    let files = Box::pin(release.file_diffs(definition, flags)).await;
-    if !flags.dry_run {
-        // The user sees what changes in a folder before being asked about it.
-        files.lines().for_each(note);
-        Box::pin(release.settle(definition, &flags.folders)).await?;
-    }
-    let changes = Vec::from_iter(diffs.values().map(|it| it.0.clone()).chain(jobs.changes()));
-    Box::pin(jobs.carry_out(api, flags)).await?;
-    if *kind == Kind::Job {
-        return flags.print(if flags.dry_run { &files } else { "" }).map(|()| changes);
-    }
-    if *kind == Kind::Group {
-        warn_of_others(api, id, |job| definition.parts.iter().any(|it| it.id.as_str() == job))
-            .await;
-    }
-    let text: String = diffs.values().map(|it| it.1.as_str()).collect();
-    if diffs.is_empty() {
-        note(&if *kind == Kind::Group {
-            format!("No app of {id} changes.")
-        } else {
-            format!("{id} is unchanged.")
-        });
-    } else if !flags.dry_run {
-        note(&text);
-    }
-    Box::pin(data::tell(api, definition, release, (&left_behind, choice))).await;
-    Box::pin(warn_of_room(api, definition, &|id| diffs.contains_key(id))).await;
-    if flags.dry_run {
-        return flags.print(&(text + &files)).map(|()| changes);
-    }
-    Box::pin(send(api, definition, flags, diffs.into_keys().collect())).await.map(|()| changes)
-}
-
-/// Sends the definition, and waits for the apps. `changed` has the ids of those that change.
-async fn send(
-    api: &Api,
-    definition: &Definition,
-    flags: &DeployFlags,
-    changed: BTreeSet<String>,
-) -> Result<()> {
-    let Part { id, kind, .. } = &definition.parts[0];
-    let whole = if *kind == Kind::App { "&partialUpdate=false" } else { "" };
-    let data = data::parameter(api, flags.data.choice());
-    let order =
-        Order::new(Method::PUT, format!("{}?force={}{whole}{data}", kind.path(id), flags.force))
-            .with(&definition.body());
-    let mut wait = Wait::new(api, id, flags.waiting);
-    wait.apps = definition.apps().map(|it| it.id.to_string()).collect();
-    if !changed.is_empty() {
-        (wait.apps, wait.rolls_back) = (changed, flags.rollback);
-        return wait.carry_out(&order).await;
-    }
-    let running = api.deployments(id).await?.into_iter().next();
-    // The dry run does not tell whether the settings of a group change.
-    let own =
-        if flags.force || *kind == Kind::Group { Some(order.send(api, id).await?) } else { None };
-    if wait.apps.is_empty() && !definition.jobs().is_empty() {
-        return Ok(());
-    }
-    // The request does change apps if the running deployment has been rolled back meanwhile. Otherwise it takes
-    // no time, and that one decides.
-    let has_changed = own.is_some()
-        && api
-            .changes(id)
-            .await?
-            .iter()
-            .any(|it| Some(&it.deployment_id) == own.as_ref() && it.duration_ms != Some(0));
-    let decisive = if has_changed { own } else { running.or(own.filter(|_| flags.force)) };
-    wait.join(decisive.as_deref()).await
-}
-
-/// A dry run of the cluster's does not look into its store.
-pub(super) fn check_pushed(definition: &Definition) -> Result<()> {
-    let (id, Some(name)) = (&definition.parts[0].id, definition.unpinned()) else { return Ok(()) };
-    bail!("cannot deploy {id}: no image has been pushed as {name}; use `ekiden image push`")
-}
-
-/// Looks for what the cluster accepts, but is hardly meant.
-pub(super) async fn check_meaning(
-    api: &Api,
-    definition: &Definition,
-    flags: &DeployFlags,
-) -> Result<()> {
-    definition.broken_scripts().iter().for_each(|it| warn(it));
-    // The cluster ignores such a dependency, so a misspelt migration would be skipped.
-    for (other, id) in definition.outer_dependencies() {
-        if api.rows(&other).await.is_ok_and(|it| it.is_empty())
-            && matches!(api.find_job(&other).await, Ok(None))
-        {
-            let problem = format!(
-                "{id} depends on {other}, where you have no app or job; check its spelling"
-            );
-            ensure!(flags.force, "{problem}, or deploy with --force");
-            warn(&problem);
-        }
-    }
-    Ok(())
-}
-
-/// `changes` tells whether an app does.
-pub(super) async fn warn_of_room(
-    api: &Api,
-    definition: &Definition,
-    changes: &dyn Fn(&str) -> bool,
-) {
-    let apps = definition.apps().map(|part| (part.id.as_str(), definition.json_of(part)));
-    for (id, json) in Vec::from_iter(apps.filter(|(id, json)| changes(id) && has_data(json))) {
-        Box::pin(warn_of_no_room(api, id, json)).await;
-    }
-}
-
-/// An app with volumes cannot go to another agent for room.
-async fn warn_of_no_room(api: &Api, id: &str, json: &Value) {
-    let fit = api
-        .client
-        .read::<Fit>(
-            Method::POST,
-            &format!("{}?id={id}&whole=true", wire::status::FIT_PATH),
-            json.to_string().into(),
-        )
-        .await;
-    for why in fit.iter().flat_map(|it| &it.apps).flat_map(|it| &it.outlook.why) {
-        let why = wording::attention::shortage(wording::Lang::En, why);
-        warn(&format!(
-            "{id} would not fit beside its volumes, so the deployment would wait, and what runs would go on. {why}"
-        ));
-    }
-}
-
-/// The diff of each app that would change, and the data that it would leave behind.
-async fn plan(
-    api: &Api,
-    definition: &Definition,
-    flags: &DeployFlags,
-) -> Result<(BTreeMap<String, (Change, String)>, Vec<LeftBehind>)> {
-    let told = |id: &str, kind, all: &[_]| (Change::of(id, kind, all), diff::render(id, kind, all));
-    let (Part { id, kind, .. }, choice) = (&definition.parts[0], flags.data.choice());
-    let present: BTreeMap<_, _> =
-        api.rows(id).await?.into_iter().map(|it| (it.id.clone(), it)).collect();
-    let body = serde_json::to_vec(&definition.body())?;
-    let (mut diffs, mut left_behind) = (BTreeMap::new(), Vec::new());
-    if *kind == Kind::Group {
-        let path = format!("{}?dryRun=true{}", kind.path(id), data::parameter(api, choice));
-        let plan: Value = api.client.read(Method::PUT, &path, body).await?;
-        let steps = plan["steps"].as_array().into_iter().flatten();
-        let actions = steps.filter_map(|it| it["actions"].as_array()).flatten();
-        let touched = actions.filter_map(|it| it["app"].as_str().or(it["pod"].as_str()));
-        // Whatever the plan touches is destroyed, unless the file has it.
-        diffs.extend(touched.map(|id| (id.to_owned(), told(id, Delete, &[]))));
-    } else if !present.contains_key(id.as_str()) {
-        api.client.read::<Value>(Method::POST, wire::status::REVIEW_PATH, body).await?;
-    }
-    for part in definition.apps() {
-        let (id, json) = (part.id.as_str(), definition.json_of(part));
-        let is_touched = diffs.remove(id).is_some() || *kind != Kind::Group;
-        let diff = match present.get(id) {
-            None => Some(told(id, Create, &diff::between(flags, &json!({}), json))),
-            Some(row) if is_touched => {
-                ensure!(
-                    row.is_pod == (part.kind == Kind::Pod),
-                    "{id} exists, but is no {}; destroy it first, or choose another id",
-                    part.kind.name()
-                );
-                let Review { before, after, left_behind: own, .. } = review(api, id, json).await?;
-                // Alone, an app seems to leave a volume that the others of its group leave too.
-                left_behind.extend(own.into_iter().filter(|_| *kind != Kind::Group));
-                let differences = diff::between(flags, &json!(before), &after.json());
-                (!differences.is_empty()).then(|| told(id, Update, &differences))
-            }
-            Some(_) => None,
-        };
-        diffs.extend(diff.map(|it| (id.to_owned(), it)));
-    }
-    data::check(&left_behind, choice).map(|()| (diffs, left_behind))
-}
-
-/// A review looks at a definition alone. The dry run of its group also finds a taken id, a missing secret or a lack of rights.
-async fn check_in_group(api: &Api, definition: &Definition) -> Result<()> {
-    let Part { id, kind, .. } = &definition.parts[0];
-    let Some(group) = id.parent() else { return Ok(()) };
-    let body = json!({(format!("{}s", kind.name())): [definition.body()]});
-    let path = format!("{}?dryRun=true", Kind::Group.path(&group));
-    api.client.read::<Value>(Method::PUT, &path, serde_json::to_vec(&body)?).await.map(drop)
-}
-
-pub(super) async fn review(api: &Api, id: &str, json: &Value) -> Result<Review> {
-    let path = format!("{}?id={id}&whole=true", wire::status::REVIEW_PATH);
-    let mut json = json.clone();
-    spell_out(&mut json);
-    api.client.read(Method::POST, &path, serde_json::to_vec(&json)?).await
 }

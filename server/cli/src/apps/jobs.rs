@@ -1,6 +1,5 @@
 //! `ekiden job`.
 
-pub(super) mod deploy;
 mod output;
 mod tables;
 
@@ -14,10 +13,11 @@ use serde_json::json;
 use tokio::time::sleep;
 use wire::jobs::{Job, List, PATH, RUNS_PATH, Run, State};
 
+pub(super) use self::tables::outlook;
 use super::Api;
 use crate::client::RETRY_PAUSE;
 use crate::flags::{Format, JobCommand};
-use crate::output::{CutOff, confirm, json, note, print};
+use crate::output::{CutOff, confirm, json, note, print, warn};
 
 pub(crate) async fn run(api: &Api, command: JobCommand) -> Result<()> {
     match command {
@@ -79,6 +79,14 @@ impl Api {
         let List { mut jobs } = self.get(PATH).await?;
         jobs.retain(|it| PathId::parse(&it.id).is_ok_and(|it| it.is_within(group)));
         Ok(jobs)
+    }
+}
+
+/// Names the jobs that a change of their group leaves in place.
+pub(super) fn warn_of_remaining(ids: &[String]) {
+    if !ids.is_empty() {
+        let ids = wording::format::clipped(&ids.join(", "), 500);
+        warn(&format!("these jobs stay until `ekiden job remove`: {ids}"));
     }
 }
 
@@ -156,7 +164,7 @@ async fn pause(api: &Api, id: &PathId, is_paused: bool) -> Result<()> {
         .client
         .send(Method::PATCH, &format!("{PATH}{id}"), &json!({"paused": is_paused}))
         .await?;
-    note(&tables::outlook(&serde_json::from_slice(&reply)?));
+    note(&outlook(&serde_json::from_slice(&reply)?));
     Ok(())
 }
 

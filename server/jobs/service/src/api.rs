@@ -93,7 +93,11 @@ impl Api {
         Ok(Arc::clone(self.backend.state().await?.find(id)?))
     }
 
-    pub(crate) async fn prepare(&self, id: &JobId, edit: Edit<'_>) -> Result<Request> {
+    /// The definition that a `PUT` would store, and the version that it would replace.
+    ///
+    /// # Errors
+    /// If the caller may not change the job, or the definition is not valid.
+    pub async fn prepare(&self, id: &JobId, edit: Edit<'_>) -> Result<(Arc<Definition>, Expected)> {
         self.backend.may_change(id)?;
         let old = self.backend.state().await?.jobs.get(id).cloned();
         let mut json = edit(old.as_deref())?;
@@ -110,15 +114,13 @@ impl Api {
                 format!("must be '{id}', got '{}'; a job cannot be renamed", definition.id());
             return Err(run_spec::InvalidDefinition::rule("/id", error).into());
         }
-        Ok(Request::Put {
-            definition,
-            expected: old.map_or(Expected::Absent, |it| Expected::Version(it.version())),
-        })
+        Ok((definition, old.map_or(Expected::Absent, |it| Expected::Version(it.version()))))
     }
 
     pub(crate) async fn put(&self, id: &JobId, edit: Edit<'_>) -> Result<Arc<Job>> {
         for _ in 0..MAX_ROUNDS {
-            match self.backend.ask(self.prepare(id, edit).await?).await {
+            let (definition, expected) = self.prepare(id, edit).await?;
+            match self.backend.ask(Request::Put { definition, expected }).await {
                 Err(Error::Refused(Refusal::Outdated(_))) => {}
                 outcome => return outcome,
             }

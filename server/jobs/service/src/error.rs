@@ -27,16 +27,22 @@ impl Error {
     pub(crate) fn renamed(self, rename: impl Fn(InvalidDefinition) -> InvalidDefinition) -> Self {
         if let Self::Invalid(it) = self { Self::Invalid(rename(it)) } else { self }
     }
+
+    /// The status and the body of the answer.
+    pub fn into_parts(self) -> (StatusCode, ErrorBody) {
+        let status = |number| StatusCode::from_u16(number).unwrap_or(StatusCode::BAD_REQUEST);
+        match self {
+            Self::Refused(it) => Self::new(status(it.status()), it.to_string()).into_parts(),
+            Self::Invalid(it) => (status(it.status()), it.body()),
+            Self::Other(status, body) => (status, body),
+        }
+    }
 }
 
 impl IntoResponse for Error {
     fn into_response(self) -> Response {
-        let status = |number| StatusCode::from_u16(number).unwrap_or(StatusCode::BAD_REQUEST);
-        match self {
-            Self::Refused(it) => Self::new(status(it.status()), it.to_string()).into_response(),
-            Self::Invalid(it) => (status(it.status()), Json(it.body())).into_response(),
-            Self::Other(status, body) => (status, Json(body)).into_response(),
-        }
+        let (status, body) = self.into_parts();
+        (status, Json(body)).into_response()
     }
 }
 

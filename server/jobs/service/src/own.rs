@@ -75,7 +75,8 @@ async fn replace(api: &Api, id: &JobId, call: &Call) -> Result<Response> {
         Ok(if json.id.is_empty() { json::Definition { id: id.to_string(), ..json } } else { json })
     };
     if call.query.bool("dryRun", false)? {
-        api.backend.check(api.prepare(id, &edit).await?).await?;
+        let (definition, expected) = api.prepare(id, &edit).await?;
+        api.backend.check(jobs_core::Request::Put { definition, expected }).await?;
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
     Ok(ok(render::whole(&*api.put(id, &edit).await?)))

@@ -23,7 +23,8 @@ use wire::volumes::Reason;
 
 use crate::change::{Kind, Outcome};
 use crate::command::{
-    AfterKill, Command, CopyChange, GroupChange, KillTasks, Restore, TaskSelection, VolumeChange,
+    AfterKill, AppChange, Command, CopyChange, GroupChange, KillTasks, Restore, TaskSelection,
+    VolumeChange,
 };
 use crate::document::{Collection, DocumentKey};
 use crate::edit::{Edit, Planned};
@@ -142,10 +143,7 @@ impl Scope {
     pub(crate) fn check(&self, state: &Snapshot, command: &Command) -> Result<(), Refusal> {
         match command {
             Command::ChangeApps(request) => {
-                request.changes.iter().try_for_each(|change| self.check_id(change.app()))?;
-                let planned = Edit::of_apps(request.changes.clone()).dry_run(state);
-                let planned = planned.map_err(|it| self.discreet(it))?;
-                self.check_plan(state, &planned, request.force)?;
+                let planned = self.plan_apps(state, &request.changes, request.force)?;
                 self.check_roots(state, planned.plan.targets())
             }
             Command::ChangeGroup(request) => {
@@ -181,6 +179,26 @@ impl Scope {
             }
             _ => Err(Forbidden::OperatorsOnly.into()),
         }
+    }
+
+    /// Checks that a deployer may make changes to single apps and pods, even with `force`.
+    ///
+    /// # Errors
+    /// If a change is forbidden, or cannot be planned.
+    pub fn check_apps(&self, state: &Snapshot, changes: &[AppChange]) -> Result<(), Refusal> {
+        self.plan_apps(state, changes, true).map(drop)
+    }
+
+    fn plan_apps(
+        &self,
+        state: &Snapshot,
+        changes: &[AppChange],
+        force: bool,
+    ) -> Result<Planned, Refusal> {
+        changes.iter().try_for_each(|change| self.check_id(change.app()))?;
+        let planned = Edit::of_apps(changes.to_vec()).dry_run(state);
+        let planned = planned.map_err(|refusal| self.discreet(refusal))?;
+        self.check_plan(state, &planned, force).map(|()| planned)
     }
 
     /// Checks that a deployer may make a change to a group. The changed group may be an ancestor of a group in the

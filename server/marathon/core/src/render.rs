@@ -23,7 +23,7 @@ pub use group::{GroupEmbed, group, subtree, whole_group};
 pub use network::{network, refusals};
 pub use pod::{pod_instance, pod_status};
 pub use progress::progress;
-pub use project::{project, project_plan};
+pub use project::{deploy_plan, project, project_plan};
 pub use queue::{launch_queue, queue_item};
 pub use routes::{app_routes, routes};
 pub use run_spec::render::{add_old_form, app, definition, health_check, pod, with_old_form};

@@ -37,6 +37,7 @@ mod metrics;
 mod negotiate;
 mod network;
 mod one_offs;
+mod plan;
 mod pods;
 mod progress;
 mod projects;
@@ -227,6 +228,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/v2/groups", any(groups::dispatch))
         .route("/v2/groups/{*rest}", any(groups::dispatch))
         .route(projects::ROUTE, any(projects::member))
+        .route(plan::ROUTE, any(plan::answer))
         .route("/ekiden/v1/changes/{version}/rollback", any(change_records::rollback))
         .route("/ekiden/v1/deployments/{id}/pause", progress::control(Control::Pause))
         .route("/ekiden/v1/deployments/{id}/resume", progress::control(Control::Resume))

@@ -239,6 +239,11 @@ components:
       properties:
         id: {type: string}
         kind: {$ref: "#/components/schemas/ChangeKind"}
+        diff:
+          description: For a job that a deploy stores. The members of its `task` have no prefix.
+          type: array
+          items: {$ref: "#/components/schemas/Difference"}
+        schedules: {type: array, items: {type: string}, description: "Each schedule of such a job in words, with its next runs."}
     PastVersionPage:
       type: object
       required: [rows, next, skipped, problem]

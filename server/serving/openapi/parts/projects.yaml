@@ -91,6 +91,47 @@ paths:
           description: Also ends the project's named volumes, which are then kept for some days.
       responses:
         "200": {$ref: "#/components/responses/ProjectChange"}
+  /ekiden/v1/plan/{kind}/{id}:
+    post:
+      operationId: planDeploy
+      x-role: deployer
+      summary: Shows what a deploy of an app, a pod, a job, a group or a project would change, and changes nothing.
+      description: >-
+        This is the dry run of `ekiden deploy`. The body is the whole definition of the app, the pod or the job, or the
+        request for the project. For a group it has `group` and perhaps `jobs`. A deploy that would be refused gets the
+        same error here.
+      parameters:
+        - name: kind
+          in: path
+          required: true
+          schema: {type: string, enum: [app, pod, job, group, project]}
+          example: app
+          description: A `group` is deployed through `/v2/groups` after its jobs, and a `project` with one request.
+        - name: id
+          in: path
+          required: true
+          schema: {type: string}
+          example: shop/web
+          description: The id of what is deployed. Its slashes may be escaped or not.
+        - name: values
+          in: query
+          schema: {type: boolean, default: false}
+          description: Shows the values of the variables and files that differ.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              anyOf:
+                - {$ref: "#/components/schemas/AppDefinition"}
+                - {$ref: "#/components/schemas/Pod"}
+                - {$ref: "#/components/schemas/JobDefinition"}
+                - {$ref: "#/components/schemas/ProjectRequest"}
+            example: {container: {docker: {image: nginx}}, mem: 64}
+      responses:
+        "200":
+          description: The differences and the warnings.
+          content: {application/json: {schema: {$ref: "#/components/schemas/ProjectPlan"}}}
 components:
   parameters:
     data:
@@ -204,11 +245,14 @@ components:
           enum: [automatic, on_request, own_copies, read_only, host_path, other_path, ambiguous, still_mounted, occupied, busy]
     ProjectPlan:
       type: object
-      required: [isEmpty, apps, jobs, secrets, runs, volumes, lockedBy, leftBehind, revision]
+      required: [isEmpty, apps, jobs, secrets, runs, volumes, lockedBy, leftBehind, revision, warnings, unknownDependencies, unlistedJobs]
       properties:
         isEmpty: {type: boolean, description: Whether the request would do nothing at all.}
         apps: {type: array, items: {$ref: "#/components/schemas/AppPreview"}}
-        jobs: {type: array, items: {$ref: "#/components/schemas/ItemPreview"}}
+        jobs:
+          description: Outside a project, each job comes after those in its `after`, so they can be stored in this order.
+          type: array
+          items: {$ref: "#/components/schemas/ItemPreview"}
         secrets: {type: array, items: {$ref: "#/components/schemas/ItemPreview"}}
         runs: {type: array, items: {type: string}, description: The jobs that would run after the apps.}
         volumes:
@@ -223,4 +267,10 @@ components:
           description: Where programs would start empty beside their data. The parameter `data` has to settle each.
           type: array
           items: {$ref: "#/components/schemas/LeftBehind"}
-        revision: {type: string, description: "The group's present revision, for the parameter `revision`."}
+        revision: {type: string, description: "The present revision of a project, for the parameter `revision`. Otherwise empty."}
+        warnings: {type: array, items: {type: string}, description: Sentences about the jobs that change.}
+        unknownDependencies:
+          description: The dependencies at which the caller has no app or job, each with the id of a member that has it.
+          type: object
+          additionalProperties: {type: string}
+        unlistedJobs: {type: array, items: {type: string}, description: The jobs of the group that stay although the deploy does not name them.}

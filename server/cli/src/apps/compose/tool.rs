@@ -7,8 +7,8 @@ use compose::Project;
 
 use crate::apps::content::Release;
 use crate::apps::definition::Definition;
-use crate::apps::project::{self, Extras};
-use crate::apps::{Api, jobs};
+use crate::apps::deploy::{self, Extras, Request};
+use crate::apps::{Api, project};
 use crate::flags::DeployFlags;
 
 pub(super) async fn store(
@@ -23,10 +23,14 @@ pub(super) async fn store(
     let definition = Definition::new(part.definition())?;
     if part.members.len() > 1 || !part.secrets.is_empty() {
         let extras = Extras { is_partial: true, ..super::extras(&part, flags) };
-        return Box::pin(project::deploy(api, &definition, extras, flags, release)).await.map(drop);
+        let request = Request::project(&definition, extras);
+        return Box::pin(deploy::carry_out(api, &request, flags, release)).await.map(drop);
     }
     // A job alone is no change of the project, which the next rollback would take back in place of the last deploy.
     release.upload(&definition).await?;
     Box::pin(release.settle(&definition, &flags.folders)).await?;
-    Box::pin(jobs::deploy::Plan::of(api, definition.jobs())).await?.store(api).await.map(drop)
+    for (_, job) in definition.jobs() {
+        deploy::store_job(api, &Definition::new(job.clone())?).await?;
+    }
+    Ok(())
 }

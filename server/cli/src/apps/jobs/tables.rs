@@ -58,7 +58,7 @@ pub(super) fn outcome(run: &Run) -> String {
 }
 
 /// When a job runs next, as a sentence.
-pub(super) fn outlook(job @ Job { id, .. }: &Job) -> String {
+pub(in crate::apps) fn outlook(job @ Job { id, .. }: &Job) -> String {
     match job.next_run_ms {
         _ if job.paused => format!("{id} is paused."),
         Some(at) => format!("{id} runs next at {}.", time(at)),

@@ -14,7 +14,8 @@ use wire::projects::{PATH, Plan, Project};
 use wire::volumes::{self, State, Volume};
 use wording::format::clipped;
 
-use super::{check_unlocked, find};
+use super::find;
+use crate::apps::deploy::check_unlocked;
 use crate::apps::order::Order;
 use crate::apps::wait::Wait;
 use crate::apps::{Api, diff};

@@ -4,7 +4,7 @@ use model::{PathId, Timestamp};
 
 use super::{Edit, Planned};
 use crate::change::{Outcome, Transition};
-use crate::command::GroupChange;
+use crate::command::{AppChange, GroupChange};
 use crate::deployment::{ActionKind, DeploymentPlan, Intent};
 use crate::effect::Refusal;
 use crate::identity::DeploymentId;
@@ -61,6 +61,14 @@ impl Snapshot {
     /// If the change itself would be refused. Lock conflicts are reported in the preview instead.
     pub fn preview(&self, id: &PathId, change: GroupChange) -> Result<Preview, Refusal> {
         self.preview_edit(&Edit::of_group(self, id, change)?)
+    }
+
+    /// The same for changes of single apps and pods.
+    ///
+    /// # Errors
+    /// As for [`Self::preview`].
+    pub fn preview_apps(&self, changes: Vec<AppChange>) -> Result<Preview, Refusal> {
+        self.preview_edit(&Edit::of_apps(changes))
     }
 
     /// The data that a previewed change would leave behind.

@@ -57,7 +57,7 @@ pub fn change(
 pub fn preview(preview: &Preview) -> json::Preview {
     json::Preview {
         left_behind: Vec::new(),
-        apps: preview.apps.iter().map(app_preview).collect(),
+        apps: preview.apps.iter().map(|app| app_preview(app, difference::between)).collect(),
         groups: preview.groups.iter().map(|(id, group)| group_change(id, group)).collect(),
         jobs: super::project::jobs(&preview.project),
         secrets: super::project::secrets(&preview.project),
@@ -127,7 +127,7 @@ fn group_change(id: &PathId, group: &Transition<Group>) -> json::GroupChange {
     }
 }
 
-fn app_preview(app: &AppPreview) -> json::AppPreview {
+pub(super) fn app_preview(app: &AppPreview, compare: Compare) -> json::AppPreview {
     let (before, after) = (app.intent.original.as_ref(), app.intent.target.as_ref());
     json::AppPreview {
         id: app.intent.app.to_string(),
@@ -146,7 +146,7 @@ fn app_preview(app: &AppPreview) -> json::AppPreview {
         restarted: app.restarted,
         started: app.started,
         stopped: app.stopped,
-        diff: diff(before, after, difference::between),
+        diff: diff(before, after, compare),
     }
 }
 

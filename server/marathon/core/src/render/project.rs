@@ -6,6 +6,7 @@ use model::PathId;
 use wire::changes::Kind;
 use wire::projects as json;
 
+use crate::difference::{self, Compare};
 use crate::document::Collection;
 use crate::edit::Preview;
 use crate::project::{ProjectChange, Revision};
@@ -30,21 +31,25 @@ pub fn project(snapshot: &Snapshot, id: &PathId) -> json::Project {
     }
 }
 
-/// The answer to a dry run.
+/// [`deploy_plan`] for a project that has `revision`, without the values of variables and files.
 pub fn project_plan(preview: &Preview, revision: Revision) -> json::Plan {
+    json::Plan { revision: revision.to_string(), ..deploy_plan(preview, difference::between) }
+}
+
+/// The part of a dry run's answer that follows from the preview alone.
+pub fn deploy_plan(preview: &Preview, compare: Compare) -> json::Plan {
     let Preview { apps, project, locked_by, is_empty, .. } = preview;
     let destroyed =
         apps.iter().map(|it| &it.intent).filter(|it| !project.keeps_data && it.removes_resident());
     json::Plan {
         is_empty: *is_empty,
-        apps: super::preview(preview).apps,
+        apps: apps.iter().map(|app| super::change::app_preview(app, compare)).collect(),
         jobs: jobs(project),
         secrets: secrets(project),
         runs: texts(&project.runs),
         volumes: [texts(&project.volumes), texts(destroyed.map(|it| &it.app))].concat(),
         locked_by: texts(locked_by),
-        left_behind: Vec::new(),
-        revision: revision.to_string(),
+        ..json::Plan::default()
     }
 }
 
@@ -62,7 +67,7 @@ fn item(id: impl std::fmt::Display, exists: [bool; 2]) -> json::Item {
         [_, false] => Kind::Delete,
         [true, true] => Kind::Update,
     };
-    json::Item { id: id.to_string(), kind }
+    json::Item { id: id.to_string(), kind, diff: Vec::new(), schedules: Vec::new() }
 }
 
 fn texts(all: impl IntoIterator<Item = impl ToString>) -> Vec<String> {

@@ -11,7 +11,7 @@ use axum::http::request::Parts;
 use axum::middleware::Next;
 use axum::response::Response;
 use marathon_core::access::Scope;
-use marathon_core::command::GroupChange;
+use marathon_core::command::{AppChange, GroupChange};
 use marathon_core::edit::Preview;
 use marathon_core::effect::{Refusal, Reply};
 use marathon_core::{Command, Snapshot};
@@ -57,6 +57,7 @@ const DEPLOYABLE: &[&str] = &[
     "/ekiden/v1/volumes/{id}/cancel",
     "/ekiden/v1/protection/{*rest}",
     projects::ROUTE,
+    super::plan::ROUTE,
     content::ITEM_ROUTE,
     content::UPLOAD_ROUTE,
     content::BLOB_ROUTE,
@@ -178,6 +179,17 @@ impl Api {
             scope.check_group(&unfiltered, id, &change, true)?;
         }
         Ok(unfiltered.preview(id, change)?)
+    }
+
+    /// The same for a change of one app or pod.
+    pub(super) async fn preview_app(&self, change: AppChange) -> Result<Preview, ApiError> {
+        let mut changes = vec![change];
+        self.pin_apps(&mut changes).await?;
+        let unfiltered = self.unfiltered_snapshot().await?;
+        if let Some(scope) = &self.scope {
+            scope.check_apps(&unfiltered, &changes)?;
+        }
+        Ok(unfiltered.preview_apps(changes)?)
     }
 
     /// Checks that the caller may change `id`. Marathon's state machine makes the same check later, but some handlers

@@ -103,7 +103,7 @@ impl Api {
     }
 
     /// Refuses a definition that collides with the cluster's network.
-    fn check_vips(&self, app: &RunSpec) -> Result<(), ApiError> {
+    pub(super) fn check_vips(&self, app: &RunSpec) -> Result<(), ApiError> {
         if app.is_attached()
             && let Some(problem) = app.vip_collision(self.backend.config().core.network_ranges)
         {

@@ -114,6 +114,13 @@ impl From<ApiError> for jobs_service::Error {
     }
 }
 
+impl From<jobs_service::Error> for ApiError {
+    fn from(error: jobs_service::Error) -> Self {
+        let (status, body) = error.into_parts();
+        Self { status, body }
+    }
+}
+
 impl From<BodyError> for ApiError {
     fn from(error: BodyError) -> Self {
         Self::new(error.status(), error.to_string())

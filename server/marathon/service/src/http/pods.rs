@@ -168,15 +168,23 @@ async fn create(api: &Api, request: Request) -> Answer {
 
 async fn update(api: &Api, id: &str, request: Request) -> Answer {
     let (parts, id) = (parts_of(&request), AppId::parse(id).map_err(|_| invalid_id())?);
-    let mut posted: Pod = body::json(request).await?;
+    let change = replacement(api, &id, body::json(request).await?).await?;
+    Ok(stored(StatusCode::OK, &parts.deploy(api, change).await?))
+}
+
+/// The change that a `PUT` of the pod `id` asks for.
+pub(super) async fn replacement(
+    api: &Api,
+    id: &AppId,
+    mut posted: Pod,
+) -> Result<AppChange, ApiError> {
     let named = posted.id.get_or_insert_with(|| id.to_string());
-    if AppId::parse(named).is_ok_and(|named| named != id) {
+    if AppId::parse(named).is_ok_and(|named| named != *id) {
         return Err(ApiError::bad_request(format!(
             "'{id}' does not match definition's id ('{named}')"
         )));
     }
-    let spec = Box::new(parse(api, posted).await?);
-    Ok(stored(StatusCode::OK, &parts.deploy(api, AppChange::Put { spec, based_on: None }).await?))
+    Ok(AppChange::Put { spec: Box::new(parse(api, posted).await?), based_on: None })
 }
 
 async fn change(

@@ -13,11 +13,10 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
 use jobs_core::{Defaults, Definition, JobId, dialect};
 use marathon_core::command::GroupChange;
-use marathon_core::left_behind::LeftBehind;
 use marathon_core::project::{Amendment, Project, Revision};
 use marathon_core::run_spec::{self, InvalidDefinition};
 use marathon_core::secret::SecretPath;
-use marathon_core::{Snapshot, parse_group, render};
+use marathon_core::{Snapshot, difference, parse_group, render};
 use model::{PathId, VolumePath};
 use serde_json::Value;
 use wire::projects::{Action, MAX_SOURCE_BYTES, Plan, Posted, SnapshotChoice, Source};
@@ -27,6 +26,7 @@ use wire::volumes::DATA_PARAMETER;
 use super::change::{caller, deployment_result};
 use super::change_records::strict_query;
 use super::error::ApiError;
+use super::plan::Planner;
 use super::versions::timestamp;
 use super::{Api, body};
 use crate::secrets::StoredSecret;
@@ -87,11 +87,8 @@ pub(super) async fn member(
         change = GroupChange::IfAt(revision, Box::new(change));
     }
     if is_dry_run {
-        let preview = api.preview(&id, change).await?;
-        let left_behind = api.left_behind(&preview).await?.iter().map(LeftBehind::json).collect();
-        return Ok(
-            Json(Plan { left_behind, ..render::project_plan(&preview, present) }).into_response()
-        );
+        let planner = Planner { api: &api, id: &id, compare: difference::between };
+        return Ok(Json(Box::pin(planner.project(change, present)).await?).into_response());
     }
     if is_whole {
         change = api.with_data(&id, change, data).await?;
@@ -109,6 +106,18 @@ pub(super) async fn member(
         it.context("the project is being deployed, but its `snapshots` are not stored")
     })?;
     Ok(deployment_result(&outcome))
+}
+
+/// The dry run of a PUT, for `/ekiden/v1/plan`.
+pub(super) async fn plan(planner: Planner<'_>, request: Request) -> Result<Plan, ApiError> {
+    let api = planner.api;
+    let id = api.project_id(planner.id.as_str()).await?;
+    let revision = api.unfiltered_snapshot().await?.revision_of(&id);
+    let posted: Posted = body::json(request).await?;
+    snapshot_choices(&id, &posted)?;
+    let change = GroupChange::Up(Box::new(read(api, &id, posted).await?));
+    Box::pin(api.find_external_volumes(&change)).await?;
+    planner.project(change, revision).await
 }
 
 fn snapshot_choices(

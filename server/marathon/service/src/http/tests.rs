@@ -15,6 +15,7 @@ mod groups;
 mod jobs;
 mod network;
 mod one_offs;
+mod plan;
 mod pods;
 mod projects;
 mod reads;

@@ -9,6 +9,7 @@ use http::{Method, StatusCode, Uri};
 use wire::audit::Outcome;
 use wire::certificates::STORE_PATH;
 use wire::members::BACKUP_PATH;
+use wire::projects::{DeployKind, PLAN_PATH};
 use wire::routes::BALANCERS_PATH;
 
 use super::draft::{AuditMode, CURRENT, Draft, ENTRY, Shared};
@@ -83,6 +84,7 @@ fn wanted(method: &Method, uri: &Uri) -> AuditMode {
     let is_step = (path.starts_with(wire::content::PATH) && *method != Method::DELETE)
         || [wire::content::LOOKUP_PATH, wire::content::COMPARE_PATH].contains(&path);
     if is_dry_run
+        || is_plan_without_secrets(path)
         || is_call
         || is_step
         || [STORE_PATH, ADMIT_PATH, wire::machines::TERMS_PATH].contains(&path)
@@ -91,6 +93,12 @@ fn wanted(method: &Method, uri: &Uri) -> AuditMode {
     } else {
         AuditMode::Always
     }
+}
+
+/// The plan of a project says whether a secret has a given value, so it is recorded like any request to a project.
+fn is_plan_without_secrets(path: &str) -> bool {
+    let name = path.strip_prefix(PLAN_PATH).and_then(|rest| rest.split('/').nth(1));
+    name.and_then(DeployKind::named).is_some_and(|kind| kind != DeployKind::Project)
 }
 
 fn request_line(method: &Method, uri: &Uri) -> String {

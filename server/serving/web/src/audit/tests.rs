@@ -38,6 +38,8 @@ async fn changes_are_recorded_without_values_and_routine_requests_are_skipped() 
         ("POST /ui/api/v1/fit?id=/a", "{}"),
         ("POST /ekiden/v1/fit?id=/a", "{}"),
         ("POST /ekiden/v1/review?id=/a", "{}"),
+        ("POST /ekiden/v1/plan/app/a", "{}"),
+        ("POST /ekiden/v1/plan/project/a", "{}"),
         ("POST /ui/api/v1/compose", "{}"),
         ("POST /ui/api/v1/loss", "{}"),
         ("PUT /ekiden/v1/balancers/a", ""),
@@ -52,11 +54,12 @@ async fn changes_are_recorded_without_values_and_routine_requests_are_skipped() 
         send(&router, line, body).await;
     }
     let expected = [
+        "POST /ekiden/v1/plan/project/a done",
         "POST /v2/eventSubscriptions?force=true done",
         "GET /ekiden/v1/backup done",
         "POST /api/v1 DRAIN_AGENT S1 done",
     ];
-    assert_eq!(recorder.lines(3).await, expected);
+    assert_eq!(recorder.lines(4).await, expected);
 }
 
 #[tokio::test]
