@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::changes::{AppPreview, Difference, Kind};
+use crate::content::Tie;
 use crate::volumes::LeftBehind;
 
 /// The id of a group follows.
@@ -14,6 +15,9 @@ pub const PATH: &str = "/ekiden/v1/projects";
 
 /// `POST` of `/KIND/ID` below this returns the [`Plan`] of a deploy. It changes nothing.
 pub const PLAN_PATH: &str = "/ekiden/v1/plan";
+
+/// `GET` of a group's id below this returns its [`Deployed`].
+pub const DEPLOYED_PATH: &str = "/ekiden/v1/deployed";
 
 /// The most bytes of a [`Source`], as JSON.
 pub const MAX_SOURCE_BYTES: usize = 200 * 1_024;
@@ -146,6 +150,42 @@ pub struct Project {
     /// Also those above it that its apps use.
     pub secrets: Vec<String>,
     pub source: Option<Source>,
+}
+
+/// What the cluster has of a group, as far as the caller may see it. The translation of a compose file builds on it.
+///
+/// `Debug` shows nothing of it, since variables may be passwords.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Deployed {
+    /// The definitions of the apps directly in the group that come from a compose file, by the last parts of their ids.
+    pub apps: BTreeMap<String, Value>,
+    /// The same for jobs.
+    pub jobs: BTreeMap<String, Value>,
+    /// The ids of the other apps directly in the group.
+    pub other_apps: Vec<String>,
+    /// The same for jobs, without one-off containers.
+    pub other_jobs: Vec<String>,
+    /// The named volumes that a name in the file may mean: all of the group, and those in use elsewhere.
+    pub volumes: Vec<String>,
+    /// The volumes that stand for paths of machines. No file names them.
+    pub host_volumes: Vec<String>,
+    /// The lists of groups that deployers have.
+    pub teams: Vec<Vec<String>>,
+    /// The data that may keep the group's apps on their machines. Every writable folder counts as written.
+    pub ties: Vec<Tie>,
+    /// The domains that have been added to `apps`, each with the key of its app there.
+    pub added_domains: BTreeMap<String, String>,
+    /// Whether some app of the cluster is Traefik.
+    pub has_traefik: bool,
+    /// Whether every balancer reaches the containers on the cluster's network.
+    pub reaches_containers: bool,
+}
+
+impl fmt::Debug for Deployed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Deployed").finish_non_exhaustive()
+    }
 }
 
 /// What a deploy is of, which decides the requests that carry it out.

@@ -5,6 +5,7 @@ mod access;
 mod addresses;
 mod attention;
 mod changes;
+mod deployed;
 mod deployments;
 mod detail;
 mod difference;
@@ -68,6 +69,7 @@ use wire::marathon::ErrorBody;
 use super::files::Download;
 use super::forecast::PossibleOffers;
 
+pub(super) use self::deployed::routes as deployed_routes;
 pub(super) use self::jobs::upcoming as upcoming_runs;
 pub(crate) use self::pasted::files::UserFiles;
 pub(crate) use self::task_files::find as find_sandbox;

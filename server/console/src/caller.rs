@@ -21,7 +21,7 @@ pub trait ForCaller {
 }
 
 /// Adds a caller-specific backend to each request's extensions. Different handlers extract the backend as different
-/// trait objects, so it is inserted once for each of those traits.
+/// trait objects, so it is inserted once for each of those traits, and once as itself.
 pub(super) fn provide<B>(router: Router, shared: Arc<B>, erase: fn(Arc<B>) -> Backend) -> Router
 where
     B: ForCaller + Download + Diagnose + Find,
@@ -32,6 +32,7 @@ where
         extensions.insert(Arc::clone(&scoped) as Arc<dyn Download>);
         extensions.insert(Arc::clone(&scoped) as Arc<dyn Diagnose>);
         extensions.insert(Arc::clone(&scoped) as Arc<dyn Find>);
+        extensions.insert(Arc::clone(&scoped));
         let backend = erase(scoped);
         extensions.insert(backend.files());
         match backend.clone() {

@@ -167,6 +167,7 @@ pub fn apps_router(
     let api = api::apps_routes();
     let logs = observe::logs::routes(backend.observer().clone(), config.stop.clone())
         .merge(apps::volume_routes(Arc::clone(&backend)))
+        .merge(apps::deployed_routes())
         .merge(api::public::routes());
     let logs =
         logs.layer(middleware::map_response(security::harden)).merge(apps::task_file_routes());

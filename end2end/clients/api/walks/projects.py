@@ -45,6 +45,7 @@ def walk(apps: Api, cluster: Api) -> None:
     plan = apps("deployProject", PROJECT, group=GROUP, dryRun=True).json
     first = apps("deployProject", PROJECT, group=GROUP, revision=plan["revision"]).json["version"]
     assert apps("getProject", group=GROUP, version=first).json["source"]
+    assert apps("getDeployed", group=GROUP).json["otherApps"] == [f"{GROUP}/web"]
     edits = {"members": {"web": {"mem": 64, "env": {"MODE": "fast"}}, "report": {"mem": 64}}}
     second = apps("editProject", edits, group=GROUP, force=True).json["version"]
 

@@ -69,13 +69,6 @@ impl Api {
         Ok(self.get::<serde_json::Value>("/ekiden/v1/whoami").await?["role"] == "viewer")
     }
 
-    /// The images of the apps that a search for `word` finds.
-    pub(super) async fn images_like(&self, word: &str) -> Result<Vec<String>> {
-        let AppList { page, .. } =
-            self.get(&format!("{}?size=500&q={word}", wire::status::APPS_PATH)).await?;
-        Ok(page.rows.into_iter().filter_map(|it| it.image).collect())
-    }
-
     /// Like [`Self::rows`], for an id that must exist.
     pub(super) async fn find(&self, id: &PathId) -> Result<(Kind, Vec<AppRow>)> {
         let rows = self.rows(id).await?;

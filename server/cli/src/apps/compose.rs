@@ -8,7 +8,7 @@ mod warnings;
 
 use std::path::absolute;
 
-use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use anyhow::{Result, anyhow, bail, ensure};
 use compose::{Input, Kind, Member, Problem, Project, Resolved, Translation, Wanted, translate};
 use model::PathId;
 
@@ -16,7 +16,7 @@ use super::content::{self, Release, Trees, Wish};
 use super::definition::{Definition, Source};
 use super::deploy::{self, Extras, Request};
 use super::report::{Action, Change, Report};
-use super::{Api, finding, project};
+use super::{finding, project};
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget, Tool};
 use crate::output::{inert_lines, warn};
 use crate::volumes::warnings::tell_new;
@@ -34,7 +34,8 @@ pub(super) async fn run(
     let api = &deploy::connect(target).await?;
     let mut release = Release::new(api, &trees, content::listing(api).await?);
     release.is_verbose = flags.verbose;
-    Box::pin(learn(api, &group, &mut input, &mut release)).await?;
+    let deployed = Box::pin(present::read(api, &group, &mut release)).await?;
+    input = input.with_deployed(&deployed);
     let draft = match translate(&input) {
         Translation { project: Ok(project), .. } => project,
         failed => told(failed, flags)?,
@@ -44,7 +45,7 @@ pub(super) async fn run(
     {
         bail!("{name} needs {}, which is not deployed; leave out --no-deps", other.name);
     }
-    Box::pin(present::check(api, &draft, &input, flags.force)).await?;
+    present::check(&draft, &input, &deployed, flags.force)?;
     release.check(&Definition::new(draft.definition())?)?;
     let wishes = wishes(&draft, &input, &flags.image)?;
     let images = Box::pin(release.resolve(&wishes, flags.images, flags.dry_run)).await?;
@@ -70,7 +71,8 @@ pub(super) async fn run(
     let changes = Box::pin(deploy::carry_out(api, &request, flags, &release)).await?;
     let mut report = Report { changes, ..Report::default() };
     if !flags.dry_run && !flags.waiting.detach {
-        Box::pin(tell_new(&api.client, &group, &input.volumes)).await;
+        let earlier = [deployed.volumes, deployed.host_volumes].concat();
+        Box::pin(tell_new(&api.client, &group, &earlier)).await;
         let gets_volumes = |it: &Change| {
             it.action == Action::Create
                 || it.paths.iter().any(|it| it.starts_with("container.volumes"))
@@ -123,36 +125,6 @@ fn checked_group(input: &Input<'_>, flags: &DeployFlags) -> Result<PathId> {
     // Most warnings depend on what the cluster has, but a missing variable may explain the mistake.
     translation.warnings.retain(|it| matches!(it.problem, Problem::Unset(_)));
     told(translation, flags).map(|it| it.group)
-}
-
-/// Reads what the cluster has of the project.
-async fn learn(
-    api: &Api,
-    group: &PathId,
-    input: &mut Input<'_>,
-    release: &mut Release<'_>,
-) -> Result<()> {
-    ensure!(
-        !group.is_root(),
-        "a project needs a group of its own, but --project-name is `/`; give a name"
-    );
-    // Whoever may not deploy the whole group learns that before anything is built.
-    project::show(api, group).await.with_context(|| format!("cannot deploy {group}"))?;
-    input.deployed = present::apps(api, group).await?;
-    input.deployed_jobs = present::jobs(api, group).await?;
-    (input.volumes, input.teams) = present::volumes(api, group).await?;
-    if input.files.iter().any(|it| it.1.contains("traefik.")) {
-        input.has_traefik =
-            api.images_like("traefik").await?.iter().any(|it| compose::is_traefik(it));
-    }
-    Box::pin(super::domains::learn(api, group, input)).await?;
-    for (name, json) in input.deployed.iter().chain(&input.deployed_jobs) {
-        release.deployed.insert(PathId::resolve(name, group)?, json.clone());
-    }
-    Box::pin(release.refresh_ties()).await;
-    let is_own = |app: &str| PathId::parse(app).is_ok_and(|it| it.parent().as_ref() == Some(group));
-    input.ties = release.listing.ties.iter().filter(|it| is_own(&it.app)).cloned().collect();
-    Ok(())
 }
 
 /// The images of the services, with those of `--image` in their places.

@@ -63,27 +63,6 @@ pub(crate) async fn run(api: &Api, command: DomainCommand) -> Result<()> {
     }
 }
 
-/// Tells the translation of a project about its domains and the balancers.
-pub(super) async fn learn(api: &Api, group: &PathId, input: &mut compose::Input<'_>) -> Result<()> {
-    for page in 1.. {
-        let list = ListQuery { page, size: MAX_PAGE_SIZE, ..ListQuery::default() };
-        let query = DomainsQuery { list, scope: group.to_string(), ..Default::default() };
-        let found: Domains = api.get(&query.path()).await?;
-        input.reaches_containers = found.reaches_containers;
-        let added =
-            found.page.rows.iter().filter(|it| it.source == Source::Added && it.alias_of.is_none());
-        input.added_domains.extend(added.filter_map(|it| {
-            let app =
-                PathId::parse(&it.app).ok().filter(|it| it.parent().as_ref() == Some(group))?;
-            Some((app.name()?.to_owned(), it.name.clone()))
-        }));
-        if page >= found.page.numbers().pages {
-            break;
-        }
-    }
-    Ok(())
-}
-
 /// The answer to `query`, once all its names have been looked up or the time is over.
 async fn settled(api: &Api, mut query: DomainsQuery) -> Result<Domains> {
     for _ in 1..ROUNDS {

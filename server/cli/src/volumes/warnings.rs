@@ -39,11 +39,11 @@ pub(crate) async fn before_deploy(
 }
 
 /// Says where the services of `group` have gone whose volumes are not among the `earlier` ones.
-pub(crate) async fn tell_new(client: &Client, group: &PathId, earlier: &[VolumePath]) {
+pub(crate) async fn tell_new(client: &Client, group: &PathId, earlier: &[String]) {
     let all = super::list(client, Some(group.as_str())).await.unwrap_or_default();
     let is_new = |volume: &&Volume| {
-        let path = volume.path.as_deref().and_then(|path| VolumePath::parse(path).ok());
-        volume.state == State::InUse && path.is_some_and(|path| !earlier.contains(&path))
+        volume.state == State::InUse
+            && volume.path.as_ref().is_some_and(|path| !earlier.contains(path))
     };
     let places = all.iter().filter(is_new).flat_map(|volume| {
         volume.mounted_by.iter().map(|app| format!("{app} on {}", inert(&volume.host)))

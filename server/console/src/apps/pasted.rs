@@ -16,18 +16,17 @@ use jobs_core::{Defaults, Definition};
 use kit::backend::ConsoleError;
 use marathon_core::document::Collection;
 use marathon_core::left_behind::LeftBehind;
-use marathon_core::run_spec::render::whole_definition;
 use marathon_core::run_spec::{InvalidDefinition, RunSpec};
 use marathon_core::{Settings, Snapshot};
 use model::{PathId, Timestamp};
-use serde_json::{Value, json};
-use wire::content::{Lookup, Tie};
+use serde_json::json;
+use wire::content::Lookup;
 use wire::projects::{MAX_SOURCE_BYTES, Posted, Source};
 use wording::Lang;
 
 use self::files::UserFiles;
 use super::images::{Attempt, Images};
-use super::{AppsConsole, review};
+use super::{AppsConsole, deployed, review};
 
 impl AppsConsole {
     pub(super) async fn plan_for(&self, pasted: Pasted) -> Result<Plan, ConsoleError> {
@@ -149,14 +148,10 @@ impl Planner<'_> {
         }
         // A project has one name, so what joins it has to know that. It may have volumes too.
         if let Ok(Project { group, .. }) = &translation.project {
-            let apps = self.state.apps.iter().map(|(id, it)| (id, &it.definition.spec));
-            let jobs = self.state.jobs.jobs.iter().map(|(id, it)| (id, it.definition.spec()));
-            (input.deployed, input.deployed_jobs) = (members(group, apps), members(group, jobs));
-            input.volumes = self.state.volumes.names_for(group);
-            input.teams = self.teams.to_vec();
-            input.reaches_containers = self.state.balancers_reach_containers();
-            input.has_traefik = has_traefik(self.state);
-            input.ties = ties(self.state, group);
+            let mut deployed = deployed::view(self.state, group, self.teams.to_vec());
+            // Pasting removes no service, so no domain is left without its app.
+            deployed.added_domains.clear();
+            input = input.with_deployed(&deployed);
             Attempt { translation, open: self.open } = self.images.translate(&mut input);
         }
         self.plan.lacks_image = translation
@@ -309,27 +304,6 @@ impl Planner<'_> {
     }
 }
 
-pub(super) fn has_traefik(state: &Snapshot) -> bool {
-    let workloads = state.apps.values().flat_map(|it| it.definition.spec.workloads());
-    workloads.filter_map(|it| it.image()).any(|it| compose::is_traefik(&it.image))
-}
-
-/// Only an agent can tell that a folder is still unwritten, and none is asked here. So every deployed one counts as written.
-pub(super) fn ties(state: &Snapshot, group: &PathId) -> Vec<Tie> {
-    let specs = Vec::from_iter(state.present_specs().filter(|it| it.id().is_within(group)));
-    let tie = |app: &PathId, volume| Tie { app: app.to_string(), volume, ..Tie::default() };
-    let volumes = specs.iter().flat_map(|spec| {
-        let seeded = spec.mounts().filter(|it| it.tree.is_some());
-        seeded.filter_map(|it| Some(tie(spec.id(), Some(it.path(spec.id())?.to_string()))))
-    });
-    let deployed = specs.iter().filter(|it| it.has_own_copies()).map(|it| it.id());
-    let left = state.content.copies.keys().filter(|it| it.is_within(group));
-    let own = state.volumes.all().filter(|it| it.is_held()).filter_map(|it| it.owner.instance());
-    let own = own.filter(|(app, _)| app.is_within(group)).map(|(app, _)| tie(&app, None));
-    let copies = deployed.chain(left).map(|it| tie(it, None)).chain(own);
-    state.volumes.engine_ties(group).into_iter().chain(volumes).chain(copies).collect()
-}
-
 /// The pasted text, with those of `files` that it includes or extends.
 fn source(text: String, used: &[String], files: &BTreeMap<String, String>) -> Source {
     let mut files = BTreeMap::from_iter(
@@ -338,20 +312,6 @@ fn source(text: String, used: &[String], files: &BTreeMap<String, String>) -> So
     let name = if files.contains_key("compose.yaml") { "pasted.yaml" } else { "compose.yaml" };
     files.insert(name.to_owned(), text);
     Source { files, given: vec![name.to_owned()], profiles: Vec::new() }
-}
-
-/// Those among `all` that have come into `group` from a compose file. Single containers in the root are no project.
-fn members<'a>(
-    group: &PathId,
-    all: impl Iterator<Item = (&'a PathId, &'a RunSpec)>,
-) -> BTreeMap<String, Value> {
-    let own = all.filter(|(id, it)| {
-        it.has_docker_defaults()
-            && !it.is_pod()
-            && !group.is_root()
-            && id.parent().as_ref() == Some(group)
-    });
-    own.filter_map(|(id, it)| Some((id.name()?.to_owned(), json!(whole_definition(it))))).collect()
 }
 
 fn item(member: &Member, spec: &RunSpec) -> Item {

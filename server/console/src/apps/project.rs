@@ -120,7 +120,10 @@ impl AppsConsole {
     }
 
     /// The group and the whole state, for somebody who is about to change it. A deployer's view lacks the files.
-    fn to_deploy(&self, id: &str) -> Result<(PathId, std::sync::Arc<Snapshot>), ConsoleError> {
+    pub(super) fn to_deploy(
+        &self,
+        id: &str,
+    ) -> Result<(PathId, std::sync::Arc<Snapshot>), ConsoleError> {
         let group = PathId::parse(id).ok().filter(|it| !it.is_root());
         let message = format!("a project is a group such as /shop, got '{id}'");
         let group = group.ok_or(ConsoleError::Refused { message })?;

@@ -4,6 +4,7 @@ mod alerts;
 mod attention;
 mod copies;
 mod definitions;
+mod deployed;
 mod domains;
 mod ended;
 mod failing;

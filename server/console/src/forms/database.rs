@@ -4,6 +4,8 @@
 
 mod plan;
 
+use std::sync::Arc;
+
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse as _, Redirect, Response};
@@ -15,10 +17,12 @@ use kit::boot::{Boot, Lang};
 use kit::say;
 use serde_json::{Value, json};
 use wire::marathon::additions::DEFINITIONS_PATH;
+use wire::projects::Deployed;
 use wire::volumes;
 
 use self::plan::{Plan, Wish, mistake};
 use super::{Fields, Site, exchange, is_scripted, reject};
+use crate::apps::AppsConsole;
 
 pub(super) async fn post(
     marathon: Router,
@@ -72,7 +76,7 @@ impl Api<'_> {
             None => None,
         };
         let passwords = [(); 2].map(|()| format!("{:032x}", rand::random::<u128>()));
-        let plan = wish.plan(lang, passwords, app.as_ref())?;
+        let plan = wish.plan(lang, passwords, app.as_ref(), &self.deployed(wish)?)?;
         self.ensure_unused(wish, &plan).await?;
         let mut stored = Vec::new();
         if let Err(failure) = self.store(&plan, &mut stored).await {
@@ -88,6 +92,18 @@ impl Api<'_> {
             "Created {id}. Its address is in the secret {address}.",
             "已创建 {id}，其地址保存在密钥 {address} 中。"
         ))
+    }
+
+    fn deployed(&self, wish: &Wish) -> Result<Deployed, Failure> {
+        let console = self.head.extensions.get::<Arc<AppsConsole>>();
+        console.and_then(|console| console.deployed(&wish.group).ok()).ok_or_else(|| {
+            let text = say!(
+                self.lang,
+                "No master leads at the moment. Try again shortly.",
+                "当前没有可用的主节点，请稍后再试。"
+            );
+            Failure(StatusCode::SERVICE_UNAVAILABLE, text.into())
+        })
     }
 
     /// Data that has outlived an earlier database would not open with a new password.

@@ -1,6 +1,8 @@
 //! What the cluster runs of a project.
 
+use model::VolumePath;
 use serde_json::Value;
+use wire::projects::Deployed;
 
 use crate::{Input, Mount, image_volumes};
 
@@ -8,6 +10,24 @@ use crate::{Input, Mount, image_volumes};
 pub(crate) const LABEL: (&str, &str) = ("EKIDEN_COMPOSE", "2");
 
 impl Input<'_> {
+    /// Adds what the cluster has of the project's group. Without it, the translation is that for an empty cluster.
+    #[must_use]
+    pub fn with_deployed(self, deployed: &Deployed) -> Self {
+        let volumes = deployed.volumes.iter().filter_map(|path| VolumePath::parse(path).ok());
+        let domains = deployed.added_domains.iter();
+        Self {
+            deployed: deployed.apps.clone(),
+            deployed_jobs: deployed.jobs.clone(),
+            volumes: volumes.collect(),
+            teams: deployed.teams.clone(),
+            ties: deployed.ties.clone(),
+            added_domains: domains.map(|(domain, app)| (app.clone(), domain.clone())).collect(),
+            has_traefik: deployed.has_traefik,
+            reaches_containers: deployed.reaches_containers,
+            ..self
+        }
+    }
+
     /// The definition that the cluster has of a service, by the last part of its id.
     pub fn member(&self, name: &str) -> Option<&Value> {
         self.deployed.get(name).or(self.deployed_jobs.get(name))

@@ -91,6 +91,23 @@ paths:
           description: Also ends the project's named volumes, which are then kept for some days.
       responses:
         "200": {$ref: "#/components/responses/ProjectChange"}
+  /ekiden/v1/deployed/{group}:
+    get:
+      operationId: getDeployed
+      x-role: deployer
+      summary: Shows what the translation of a compose file needs to know of a group.
+      description: "`ekiden deploy` reads this before it makes definitions of a compose file. The group need not exist."
+      parameters:
+        - name: group
+          in: path
+          required: true
+          schema: {type: string}
+          example: shop
+          description: The id of the project's group. Its slashes may be escaped or not.
+      responses:
+        "200":
+          description: What the cluster has of the group, as far as the caller may see it.
+          content: {application/json: {schema: {$ref: "#/components/schemas/DeployedGroup"}}}
   /ekiden/v1/plan/{kind}/{id}:
     post:
       operationId: planDeploy
@@ -169,6 +186,36 @@ components:
         secrets:
           {type: array, items: {type: string}, description: Includes the secrets of enclosing groups that the project's apps use.}
         source: {oneOf: [{$ref: "#/components/schemas/ProjectSource"}, {type: "null"}]}
+    DeployedGroup:
+      type: object
+      required: [apps, jobs, otherApps, otherJobs, volumes, hostVolumes, teams, ties, addedDomains, hasTraefik, reachesContainers]
+      properties:
+        apps:
+          description: The apps directly in the group that come from a compose file, by the last parts of their ids.
+          type: object
+          additionalProperties: {$ref: "#/components/schemas/AppDefinition"}
+        jobs:
+          description: The same for jobs.
+          type: object
+          additionalProperties: {$ref: "#/components/schemas/JobDefinition"}
+        otherApps: {type: array, items: {type: string}, description: The ids of the other apps directly in the group.}
+        otherJobs: {type: array, items: {type: string}, description: The same for jobs.}
+        volumes: {type: array, items: {type: string}, description: "The named volumes of the group, and those in use elsewhere."}
+        hostVolumes: {type: array, items: {type: string}, description: The volumes that stand for paths of machines.}
+        teams:
+          description: The lists of groups that deployers have.
+          type: array
+          items: {type: array, items: {type: string}}
+        ties:
+          description: The data that may keep the apps on their machines. Every writable folder counts as written, with an empty `host`.
+          type: array
+          items: {$ref: "#/components/schemas/Tie"}
+        addedDomains:
+          description: The domains that have been added to `apps`, each with the key of its app there.
+          type: object
+          additionalProperties: {type: string}
+        hasTraefik: {type: boolean, description: Whether some app of the cluster is Traefik.}
+        reachesContainers: {type: boolean, description: Whether every balancer reaches the containers on the cluster's network.}
     ProjectSource:
       description: The files from which a project was deployed, with their variables not filled in. They may have 200 KiB in all.
       type: object

@@ -1,104 +1,57 @@
 //! What the cluster has already. A project's group is often just named after a folder, so it may be somebody else's.
 
-use std::collections::BTreeMap;
+use anyhow::{Context as _, Result, bail, ensure};
+use compose::{Input, Project};
+use model::PathId;
+use wire::content::Tie;
+use wire::projects::{DEPLOYED_PATH, Deployed};
 
-use anyhow::{Result, bail, ensure};
-use compose::{Input, Project, task_of};
-use model::protocol::OwnLabel;
-use model::{PathId, VolumePath};
-use serde_json::Value;
-use wire::marathon::additions::{DEFINITIONS_PATH, SERVICE};
-use wire::volumes::{self, State};
+use crate::apps::Api;
+use crate::apps::content::Release;
+use crate::apps::deploy::explain_missing_route;
 
-use crate::apps::{Api, Kind, deploy};
-
-/// The definitions of the apps directly in `group`, by the last parts of their ids.
-pub(super) async fn apps(api: &Api, group: &PathId) -> Result<BTreeMap<String, Value>> {
-    if api.rows(group).await?.iter().all(|it| it.id == group.as_str()) {
-        return Ok(BTreeMap::new());
-    }
-    let mut all = BTreeMap::new();
-    let mut services = services(api, group).await?;
-    for mut app in api.get::<Vec<Value>>(&format!("/v2/groups{group}/apps")).await? {
-        if let Some(service) = app["id"].as_str().and_then(|it| services.remove(it)) {
-            app[SERVICE] = service;
-        }
-        let id = app["id"].as_str().unwrap_or_default();
-        ensure!(
-            is_member(&app),
+/// Reads the cluster's view of `group`, and tells `release` the definitions in it. Whoever may not deploy the whole group
+/// is refused here, before anything is built.
+pub(super) async fn read(api: &Api, group: &PathId, release: &mut Release<'_>) -> Result<Deployed> {
+    ensure!(
+        !group.is_root(),
+        "a project needs a group of its own, but --project-name is `/`; give a name"
+    );
+    let answer = api.get::<Deployed>(&format!("{DEPLOYED_PATH}{group}")).await;
+    let deployed =
+        answer.map_err(explain_missing_route).with_context(|| format!("cannot deploy {group}"))?;
+    if let Some(id) = deployed.other_apps.first() {
+        bail!(
             "{id} is from no compose file, and would be lost; destroy it, or choose another group with --project-name"
         );
-        all.insert(id.rsplit('/').next().unwrap_or_default().to_owned(), app);
     }
-    Ok(all)
-}
-
-/// The member `service` of each app in `group`, which `/v2` does not show.
-async fn services(api: &Api, group: &PathId) -> Result<BTreeMap<String, Value>> {
-    let whole = api.get::<Value>(&format!("{DEFINITIONS_PATH}{group}")).await?;
-    let apps = whole["apps"].as_array().into_iter().flatten();
-    Ok(apps
-        .filter_map(|it| Some((it["id"].as_str()?.to_owned(), it.get(SERVICE)?.clone())))
-        .collect())
-}
-
-fn is_member(definition: &Value) -> bool {
-    definition["labels"][OwnLabel::DockerDefaults.key()] == "true"
-        || task_of(definition)[SERVICE].is_object()
-}
-
-/// The same for the jobs that have come from a compose file.
-pub(super) async fn jobs(api: &Api, group: &PathId) -> Result<BTreeMap<String, Value>> {
-    let mut all = BTreeMap::new();
-    for job in api.jobs_within(group).await? {
-        let id = PathId::parse(&job.id)?;
-        if id.parent().as_ref() == Some(group)
-            && let Some(json) = deploy::deployed(api, &id, Kind::Job).await?
-            && is_member(&json)
-            && json["oneOff"].is_null()
-        {
-            all.insert(id.name().unwrap_or_default().to_owned(), json);
-        }
+    for (name, json) in deployed.apps.iter().chain(&deployed.jobs) {
+        release.deployed.insert(PathId::resolve(name, group)?, json.clone());
     }
-    Ok(all)
-}
-
-/// The named volumes that a name in the file may mean. One of `group` counts also while it is only kept, so that its data
-/// can be given back. The deployers' groups come with them.
-pub(super) async fn volumes(
-    api: &Api,
-    group: &PathId,
-) -> Result<(Vec<VolumePath>, Vec<Vec<String>>)> {
-    let volumes::List { volumes: all, teams } = api.get(volumes::PATH).await?;
-    let paths = all.iter().filter_map(|it| {
-        let path = VolumePath::parse(it.path.as_deref()?).ok()?;
-        let is_own = path.group() == group && it.state != State::Deleting;
-        (is_own || it.state.is_held()).then_some(path)
-    });
-    Ok((paths.collect(), teams))
+    // The view takes every writable folder for written. The agents know which really are.
+    Box::pin(release.refresh_ties()).await;
+    let is_own =
+        |tie: &&Tie| PathId::parse(&tie.app).is_ok_and(|app| app.parent().as_ref() == Some(group));
+    Ok(Deployed { ties: release.listing.ties.iter().filter(is_own).cloned().collect(), ..deployed })
 }
 
 /// Refuses a project that would take the place of something else.
-pub(super) async fn check(
-    api: &Api,
+pub(super) fn check(
     project: &Project,
     input: &Input<'_>,
+    deployed: &Deployed,
     is_forced: bool,
 ) -> Result<()> {
-    let (group, jobs) = (&project.group, api.jobs_within(&project.group).await?);
-    let apps = &input.deployed;
-    let mut is_known = apps.is_empty() || !project.others.is_empty();
+    let group = &project.group;
+    let mut is_known = deployed.apps.is_empty() || !project.others.is_empty();
     for compose::Member { id, kind, .. } in &project.members {
-        let was_app = apps.contains_key(id.name().unwrap_or_default());
-        let was_job = jobs.iter().any(|it| it.id == id.as_str());
-        // One change can put an app in the place of a job of the same project, and the reverse.
-        let is_own = input.member(id.name().unwrap_or_default()).is_some();
-        if !kind.is_job() && was_job && !is_own {
-            bail!(
-                "{id} is a job, and would become an app; rename the service, or run `ekiden job remove {id}` first"
-            );
-        }
-        is_known |= was_app || was_job;
+        // One change can put an app in the place of a job of the same project, but not of any other job.
+        let is_other_job = deployed.other_jobs.iter().any(|job| job == id.as_str());
+        ensure!(
+            kind.is_job() || !is_other_job,
+            "{id} is a job, and would become an app; rename the service, or run `ekiden job remove {id}` first"
+        );
+        is_known |= is_other_job || input.member(id.name().unwrap_or_default()).is_some();
     }
     ensure!(
         is_known || is_forced,

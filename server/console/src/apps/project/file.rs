@@ -12,22 +12,21 @@ use console_data::compose::{Folder, Remark, Upload};
 use console_data::project::Proposal;
 use jobs_core::dialect::typed;
 use jobs_core::{Defaults, Definition};
-use marathon_core::Snapshot;
 use marathon_core::difference::between;
 use marathon_core::document::Collection;
 use marathon_core::run_spec::{InvalidDefinition, RunSpec, render};
 use model::PathId;
 use serde_json::{Value, json};
 use wire::content::Lookup;
-use wire::projects::{Posted, Source};
+use wire::projects::{Deployed, Posted, Source};
 use wording::say;
 
 use super::disk::{self, Files, Kept};
-use super::members::{Defined, Definitions};
+use super::members::Defined;
 use super::proposal::{Ground, job_change};
 use super::recall::Marks;
 use crate::apps::images::{self, Attempt, Images};
-use crate::apps::{UserFiles, pasted, review};
+use crate::apps::{UserFiles, review};
 
 type Texts = BTreeMap<String, String>;
 
@@ -35,6 +34,7 @@ type Texts = BTreeMap<String, String>;
 #[derive(Clone, Copy)]
 pub(super) struct Redeploy<'a> {
     pub(super) ground: &'a Ground<'a>,
+    pub(super) view: &'a Deployed,
     pub(super) variables: &'a Texts,
     pub(super) others: &'a Texts,
     /// With this, no file is taken from what is deployed.
@@ -232,7 +232,7 @@ impl Redeploy<'_> {
         source: &Source,
         recalled: &Recalled,
     ) -> Input<'a> {
-        let Ground { state, group, .. } = *self.ground;
+        let group = self.ground.group;
         let env_files = Vec::from_iter(has_dotenv.then(|| ".env".to_owned()));
         let given = source
             .given
@@ -245,27 +245,10 @@ impl Redeploy<'_> {
             profiles: source.profiles.clone(),
             group: Some(group.clone()),
             name: group.name().map(str::to_owned),
-            volumes: state.volumes.names_for(group),
-            teams: self.ground.teams.to_vec(),
-            reaches_containers: state.balancers_reach_containers(),
-            added_domains: added_domains(state, group),
-            has_traefik: pasted::has_traefik(state),
-            ties: pasted::ties(state, group),
             ..Input::new(given.collect(), disk)
         };
         input.environment.insert("PWD".to_owned(), ".".to_owned());
-        for member in Definitions::within(state, group).0 {
-            let is_own =
-                member.spec().has_docker_defaults() && member.id().parent().as_ref() == Some(group);
-            let all = match member {
-                Defined::App(_) => &mut input.deployed,
-                Defined::Job(_) => &mut input.deployed_jobs,
-            };
-            all.extend(
-                member.id().name().filter(|_| is_own).map(|it| (it.to_owned(), json_of(member))),
-            );
-        }
-        input
+        input.with_deployed(self.view)
     }
 
     /// The volumes that the deployed version of `new` mounts, and `new` does not.
@@ -437,13 +420,4 @@ fn json_of(member: Defined<'_>) -> Value {
         Defined::App(app) => render::json(&app.definition.spec),
         Defined::Job(job) => json!(job.definition.json),
     }
-}
-
-fn added_domains(state: &Snapshot, group: &PathId) -> Vec<(String, String)> {
-    let apps = state.tree.apps_within(group).map(|(id, _)| id);
-    let own = apps.filter(|it| it.parent().as_ref() == Some(group)).flat_map(|app| {
-        let name = app.name().unwrap_or_default();
-        state.added_domains(app).into_iter().map(|it| (name.to_owned(), it.name.to_string()))
-    });
-    own.collect()
 }

@@ -18,7 +18,7 @@ use super::file::Redeploy;
 use super::members::Defined;
 use crate::apps::images::Images;
 use crate::apps::usage::RowUse;
-use crate::apps::{AppsConsole, difference};
+use crate::apps::{AppsConsole, deployed, difference};
 
 /// More than a person can make, and few enough to be checked at once.
 const MAX_EDITS: usize = 2_000;
@@ -27,7 +27,6 @@ const MAX_EDITS: usize = 2_000;
 pub(super) struct Ground<'a> {
     pub(super) state: &'a Snapshot,
     pub(super) settings: &'a Settings,
-    pub(super) teams: &'a [Vec<String>],
     pub(super) group: &'a PathId,
     pub(super) now: Instant,
     pub(super) lang: Lang,
@@ -64,23 +63,22 @@ impl AppsConsole {
         let teams = self.teams();
         let planning = self.forecasts.run(move || {
             let lang = Lang::from_tag(&draft.lang).unwrap_or_default();
-            let ground = Ground {
-                state: &seen,
-                settings: &settings,
-                teams: &teams,
-                group: &group,
-                now,
-                lang,
-            };
+            let ground = Ground { state: &seen, settings: &settings, group: &group, now, lang };
             let mut proposal = Proposal { revision, ..Proposal::default() };
             let apps = match &draft.change {
                 DraftChange::Edits(edits) => {
                     of_edits(&ground, edits, &mut proposal).map(|it| (it, Vec::new()))
                 }
                 DraftChange::File { source, variables, others, folder } => {
-                    let folder = folder.as_ref();
-                    let redeploy =
-                        Redeploy { ground: &ground, variables, others, folder, images: &images };
+                    let (folder, view) = (folder.as_ref(), &deployed::view(&seen, &group, teams));
+                    let redeploy = Redeploy {
+                        ground: &ground,
+                        view,
+                        variables,
+                        others,
+                        folder,
+                        images: &images,
+                    };
                     redeploy.propose(source, stored.as_ref(), &mut proposal)
                 }
             };

@@ -9,6 +9,7 @@ use kit::boot::Lang;
 use kit::say;
 use model::PathId;
 use serde_json::{Value, json};
+use wire::projects::Deployed;
 
 use crate::apps::UserFiles;
 
@@ -20,7 +21,7 @@ const MAX_NAME: usize = 40;
 pub(super) struct Wish {
     engine: Engine,
     pub(super) id: PathId,
-    group: PathId,
+    pub(super) group: PathId,
     name: String,
     /// It is in the same group.
     pub(super) app: Option<PathId>,
@@ -123,6 +124,7 @@ impl Wish {
         lang: Lang,
         passwords: [String; 2],
         app: Option<&Value>,
+        deployed: &Deployed,
     ) -> Result<Plan, Rejected> {
         let (user, rest) = match self.engine {
             Engine::Postgres => ("postgres", "5432/postgres"),
@@ -130,7 +132,7 @@ impl Wish {
             Engine::Redis => ("default", "6379/0"),
         };
         let url = format!("{}://{user}:{}@{}:{rest}", self.engine.name(), passwords[0], self.name);
-        let Project { members, secrets, .. } = self.translate(lang, passwords)?;
+        let Project { members, secrets, .. } = self.translate(lang, passwords, deployed)?;
         let secrets =
             secrets.into_iter().map(|(path, it)| (path, String::from_utf8_lossy(&it).into_owned()));
         let mut apps = Vec::from_iter(members.into_iter().map(|it| it.definition));
@@ -143,7 +145,12 @@ impl Wish {
     }
 
     /// The files call everything after `db`. Passwords that are answers become secrets, named after their variables.
-    fn translate(&self, lang: Lang, [own, root]: [String; 2]) -> Result<Project, Rejected> {
+    fn translate(
+        &self,
+        lang: Lang,
+        [own, root]: [String; 2],
+        deployed: &Deployed,
+    ) -> Result<Project, Rejected> {
         let file = match self.engine {
             Engine::Postgres => include_str!("../../../../docs/examples/databases/postgres.yaml"),
             Engine::Mysql => include_str!("../../../../docs/examples/databases/mysql.yaml"),
@@ -169,7 +176,7 @@ impl Wish {
             .into(),
             ..Input::new(vec![(String::new(), text)], &no_files)
         };
-        translate(&input).project.map_err(|it| it.problem.text(lang).into())
+        translate(&input.with_deployed(deployed)).project.map_err(|it| it.problem.text(lang).into())
     }
 
     /// The members of `app` that change. It starts anew only when the database is healthy.
@@ -241,7 +248,12 @@ mod tests {
     }
 
     fn plan(wish: &Wish, app: Option<Value>) -> Result<Plan, Rejected> {
-        wish.plan(Lang::En, ["tiger", "lion"].map(str::to_owned), app.as_ref())
+        wish.plan(
+            Lang::En,
+            ["tiger", "lion"].map(str::to_owned),
+            app.as_ref(),
+            &Deployed::default(),
+        )
     }
 
     #[test]
@@ -290,6 +302,16 @@ mod tests {
             let Stored { json } = model::stored::from_record(&record).unwrap();
             assert_eq!(json!(RunSpec::restore(json).unwrap().database()), engine.name());
         }
+    }
+
+    #[test]
+    fn a_database_belongs_to_the_project_in_its_group() {
+        let web = json!({"service": {"identity": {"project": "my_shop"}}});
+        let deployed = Deployed { apps: [("web".to_owned(), web)].into(), ..Deployed::default() };
+        let wish = wish(&[("subject", "/my-shop/db")]).unwrap();
+        let passwords = ["tiger", "lion"].map(str::to_owned);
+        let Plan { apps, .. } = wish.plan(Lang::En, passwords, None, &deployed).unwrap();
+        assert_eq!(apps[0]["service"]["identity"]["project"], "my_shop");
     }
 
     #[test]
