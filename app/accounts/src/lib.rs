@@ -5,7 +5,6 @@
 #![recursion_limit = "512"]
 #![expect(unreachable_pub, reason = "the component macro generates `pub` items")]
 
-pub mod api;
 mod dialog;
 mod fields;
 mod form;

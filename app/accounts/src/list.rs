@@ -1,7 +1,7 @@
 //! The list of users, `/ui/users`, and what their roles allow.
 
 use console_data::Page;
-use console_data::accounts::User;
+use console_data::accounts::{User, UsersQuery};
 use kit::boot::Now;
 use kit::components::{Find, ListLinks, Pager, StateChips};
 use kit::i18n::AccountWords;
@@ -12,12 +12,14 @@ use wire::accounts::Role;
 
 use crate::dialog::{self, Subject};
 use crate::i18n::UserWords;
-use crate::{Form, api, layout, user_url};
+use crate::{Form, layout, user_url};
 
 #[component]
 pub fn UsersPage() -> impl IntoView {
-    layout::elsewhere()
-        .unwrap_or_else(|| live_page(ListLinks::here("").query(), &[], api::users, page).into_any())
+    layout::elsewhere().unwrap_or_else(|| {
+        let list = ListLinks::here("").query();
+        live_page(list, &[], |list| kit::read(UsersQuery { list }), page).into_any()
+    })
 }
 
 fn page(live: Live<Page<User>>) -> AnyView {

@@ -1,6 +1,6 @@
 //! The page of one user, `/ui/users/NAME`. Everybody may open their own.
 
-use console_data::accounts::{User, UserLookup};
+use console_data::accounts::{User, UserLookup, UserQuery};
 use console_data::escape;
 use kit::components::{Crumb, Crumbs};
 use kit::i18n::AccountWords;
@@ -13,7 +13,7 @@ use wire::accounts::USERS_PAGE;
 
 use crate::dialog::{self, Subject};
 use crate::i18n::UserWords;
-use crate::{Form, api, layout, tokens};
+use crate::{Form, layout, tokens};
 
 pub fn user_url(name: &str) -> String {
     format!("{USERS_PAGE}/{}", escape(name))
@@ -27,8 +27,8 @@ pub fn UserPage() -> impl IntoView {
         let query = Memo::new(move |_| {
             (parameters.with(|it| it.get("name")).unwrap_or_default(), changes.get())
         });
-        live_page(query, &[], |(name, _)| api::user(name), move |live| page(live, changes))
-            .into_any()
+        let load = |(name, _changes)| kit::read(UserQuery { name });
+        live_page(query, &[], load, move |live| page(live, changes)).into_any()
     })
 }
 

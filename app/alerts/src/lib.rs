@@ -5,7 +5,6 @@
 #![forbid(unsafe_code)]
 #![recursion_limit = "512"]
 
-pub mod api;
 mod case;
 mod clock;
 mod dialog;

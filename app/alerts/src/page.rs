@@ -12,7 +12,7 @@ use wire::alerts::PAGE;
 
 use crate::clock::Clock;
 use crate::i18n::{self, AlertWords};
-use crate::{api, case, dialog, mutes, receivers, table};
+use crate::{case, dialog, mutes, receivers, table};
 
 /// What every part of the page reads.
 #[derive(Clone, Copy)]
@@ -35,7 +35,7 @@ pub fn alerts_page() -> AnyView {
     let search = use_location().search;
     let query = Memo::new(move |_| search.with(|it| AlertsQuery::from_query(it)));
     let view = move |live| content(Page { live, query, clock: Clock::here() });
-    live_page(query, &[Topic::Alert, Topic::Leader], api::page, view).into_any()
+    live_page(query, &[Topic::Alert, Topic::Leader], kit::read, view).into_any()
 }
 
 fn content(page: Page) -> AnyView {

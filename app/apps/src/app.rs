@@ -4,7 +4,7 @@ mod deployment;
 mod head;
 mod tabs;
 
-use console_data::{AppDetail, AppPart, AppQuery, AppsQuery, Topic, UseOf};
+use console_data::{AppDetail, AppPart, AppQuery, AppsQuery, Read as _, Topic, UseOf};
 use kit::components::{Crumb, Crumbs, NeedsAttention, PageTitle};
 use kit::lazy_view;
 use kit::live::{Live, LiveCharts, live_page_with_charts};
@@ -55,7 +55,7 @@ pub fn AppPage() -> impl IntoView {
         }
     });
     let logs = Logs::start();
-    live_page_with_charts(query, topics, api::app, subject, move |live, charts| {
+    live_page_with_charts(query, topics, kit::read, subject, move |live, charts| {
         page(live, charts, logs, query)
     })
 }

@@ -9,7 +9,6 @@ use kit::live::{Live, live_page};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
-use apps_kit::api;
 use apps_kit::history::History;
 use apps_kit::i18n::history::HistoryWords;
 use apps_kit::urls;
@@ -21,7 +20,7 @@ const HISTORY_TOPICS: &[Topic] = &[Topic::Deployment, Topic::App, Topic::Attenti
 /// The history.
 #[component]
 pub fn ChangesPage() -> impl IntoView {
-    live_page(query(false), HISTORY_TOPICS, api::changes, list)
+    live_page(query(false), HISTORY_TOPICS, kit::read, list)
 }
 
 /// The history of everything, as a section of another page.
@@ -33,14 +32,14 @@ pub(super) fn of_everything() -> AnyView {
             (live.pick(|it| it.scope.clone()), live.pick(|it| it.history.clone()));
         view! { <h2>{HistoryWords::here().title}</h2><History scope=scope timeline=timeline/> }
     };
-    live_page(query, HISTORY_TOPICS, api::changes, section).into_any()
+    live_page(query, HISTORY_TOPICS, kit::read, section).into_any()
 }
 
 /// The page of one change.
 #[component]
 pub fn ChangePage() -> impl IntoView {
     let page_query = query(true);
-    live_page(page_query, TOPICS, api::changes, move |live| detail::page(live, page_query))
+    live_page(page_query, TOPICS, kit::read, move |live| detail::page(live, page_query))
 }
 
 /// Parses the page's query from the URL. If the URL no longer matches this page because the user is navigating away,

@@ -5,7 +5,9 @@ mod controls;
 mod ended;
 mod running;
 
-use console_data::{DeploymentList, DeploymentRow, DeploymentsQuery, Topic, query_pairs, unescape};
+use console_data::{
+    DeploymentList, DeploymentRow, DeploymentsQuery, Read as _, Topic, query_pairs, unescape,
+};
 use kit::boot::Boot;
 use kit::components::{Crumb, Crumbs, PageTitle};
 use kit::live::{Live, live_page};
@@ -15,7 +17,6 @@ use leptos_router::hooks::use_location;
 use crate::actions::ActionDialogs;
 use crate::actions::Facts;
 use crate::changes;
-use apps_kit::api;
 use apps_kit::i18n::DeploymentWords;
 use apps_kit::i18n::deployments;
 use apps_kit::urls;
@@ -46,7 +47,7 @@ pub fn DeploymentsPage() -> impl IntoView {
         page_query.or_else(|| last.cloned()).unwrap_or_default()
     });
     let topics = &[Topic::Deployment, Topic::App, Topic::Queue, Topic::Task, Topic::Attention];
-    live_page(page_query, topics, api::deployments, move |live| page(live, page_query))
+    live_page(page_query, topics, kit::read, move |live| page(live, page_query))
 }
 
 fn page(live: Live<DeploymentList>, page_query: Memo<DeploymentsQuery>) -> impl IntoView {

@@ -9,7 +9,7 @@ mod table;
 
 use std::time::Duration;
 
-use console_data::{AppList, AppRow, AppsQuery, Topic};
+use console_data::{AppList, AppRow, AppsQuery, Read as _, Topic};
 use kit::boot::Boot;
 use kit::components::{
     Find, Icon, ListLinks, Masters, Modal, NeedsAttention, NoAuthNotice, PageTitle,

@@ -1,8 +1,10 @@
 //! The page of an agent, `/ui/agents/:id`.
 
 use console_data::{
-    AgentDetail, AgentState, FrameworkRow, MapQuery, Reserved, TaskScope, Topic, UseOf, WhatIf,
+    AgentDetail, AgentQuery, AgentState, FrameworkRow, LossQuery, MapQuery, Reserved, TaskScope,
+    Topic, UseOf, WhatIf,
 };
+use kit::api::Pending;
 use kit::components::{
     CopyButton, Crumb, Crumbs, Modal, NeedsAttention, PageTitle, Status, TimeAgo, UsePanel,
 };
@@ -18,7 +20,6 @@ use super::frameworks::FrameworkTable;
 use super::home::TaskNumbers;
 use super::tasks::PlainTaskTable;
 use super::{agent_actions, links};
-use crate::api;
 use crate::i18n::ClusterWords;
 use crate::i18n::switches::SwitchWords;
 use crate::i18n::what_if::WhatIfWords;
@@ -33,7 +34,7 @@ pub fn AgentPage() -> impl IntoView {
     live_page_with_charts(
         Memo::new(move |_| (id.get(), dialog.with(|name| name == "drain"))),
         &[Topic::Agent, Topic::Task, Topic::Attention],
-        api::agent,
+        load,
         subject,
         agent,
     )
@@ -41,6 +42,21 @@ pub fn AgentPage() -> impl IntoView {
 
 /// The agent, and what a drain would do while its dialog is open.
 type Data = (AgentDetail, Option<WhatIf>);
+
+fn load((id, is_drain_open): (String, bool)) -> Pending<Data> {
+    let drain =
+        is_drain_open.then(|| kit::read(LossQuery { agents: vec![id.clone()], is_drain: true }));
+    let detail = kit::read(AgentQuery { id });
+    Box::pin(async move {
+        let detail = detail.await?;
+        // An agent that is gone has a page, but cannot be drained.
+        let drain = match drain.filter(|_| detail.agent.state != AgentState::Gone) {
+            Some(drain) => Some(drain.await?),
+            None => None,
+        };
+        Ok((detail, drain))
+    })
+}
 
 fn agent(live: Live<Data>, charts: LiveCharts) -> impl IntoView {
     let words = ClusterWords::here();

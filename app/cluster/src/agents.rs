@@ -1,6 +1,6 @@
 //! The list of agents, `/ui/agents`.
 
-use console_data::{AgentRow, AgentState, Page, Topic};
+use console_data::{AgentRow, AgentState, AgentsQuery, Page, Topic};
 use kit::components::{
     CopyButton, Crumb, Crumbs, Find, ListLinks, PageTitle, Pager, ResourceBar, SortHead,
     StateChips, Status, TimeAgo, Tone, use_cell,
@@ -10,7 +10,6 @@ use kit::live::{Live, Rows, live_page};
 use leptos::prelude::*;
 
 use super::{add_machine, agent_actions, links};
-use crate::api;
 use crate::i18n::ClusterWords;
 use crate::i18n::map::MapWords;
 use crate::i18n::switches::SwitchWords;
@@ -21,7 +20,7 @@ pub fn AgentsPage() -> impl IntoView {
     live_page(
         ListLinks::here("").query(),
         &[Topic::Agent, Topic::Task, Topic::Framework, Topic::Metrics],
-        api::agents,
+        |list| kit::read(AgentsQuery { list }),
         agents,
     )
 }

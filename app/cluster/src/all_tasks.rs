@@ -1,13 +1,12 @@
 //! The tasks of all frameworks, `/ui/tasks`.
 
-use console_data::{Home, TaskScope, Topic};
+use console_data::{Home, HomeQuery, TaskScope, Topic};
 use kit::components::PageTitle;
 use kit::i18n::ShellWords;
 use kit::live::{Live, live_page};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
-use crate::api::{self, HomeQuery};
 use crate::tasks::TaskTable;
 
 #[component]
@@ -16,7 +15,7 @@ pub fn TasksPage() -> impl IntoView {
     let query = Memo::new(move |_| {
         search.with(|search| HomeQuery::from_query(search.trim_start_matches('?')))
     });
-    live_page(query, &[Topic::Task, Topic::Agent, Topic::Framework], api::home, page)
+    live_page(query, &[Topic::Task, Topic::Agent, Topic::Framework], kit::read, page)
 }
 
 fn page(live: Live<Home>) -> AnyView {

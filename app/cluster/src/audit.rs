@@ -2,7 +2,7 @@
 
 mod deed;
 
-use console_data::{escape, query_pairs};
+use console_data::{AuditQuery, escape, query_pairs};
 use kit::boot::Boot;
 use kit::components::{PageTitle, Status, TimeAgo, Tone};
 use kit::live::{Live, live_page};
@@ -13,7 +13,6 @@ use wire::audit::{Entry, Outcome, PAGE_PATH};
 use wire::history::HistoryPage;
 
 pub(crate) use self::deed::Deed;
-use crate::api;
 use crate::i18n::audit::AuditWords;
 use crate::i18n::deeds;
 
@@ -29,7 +28,7 @@ pub fn AuditPage() -> impl IntoView {
             last.cloned().unwrap_or_default()
         }
     });
-    live_page(query, &[], api::audit::entries, move |live| page(live, query))
+    live_page(query, &[], |query| kit::read(AuditQuery { query }), move |live| page(live, query))
 }
 
 fn page(live: Live<HistoryPage<Entry>>, query: Memo<String>) -> AnyView {

@@ -11,7 +11,7 @@ use leptos_router::hooks::{use_location, use_params_map};
 use crate::amounts::AmountTable;
 use crate::i18n::ClusterWords;
 use crate::tasks::{TaskList, TaskTable};
-use crate::{api, executors, links};
+use crate::{executors, links};
 
 /// The page of an executor.
 #[component]
@@ -35,7 +35,7 @@ pub fn ExecutorPage() -> impl IntoView {
         let ExecutorQuery { agent, framework, executor, .. } = query.get();
         Some(UseOf::Executor { agent, framework, executor })
     });
-    live_page_with_charts(query, &[Topic::Agent, Topic::Task], api::executor, subject, executor)
+    live_page_with_charts(query, &[Topic::Agent, Topic::Task], kit::read, subject, executor)
 }
 
 fn executor(live: Live<ExecutorDetail>, charts: LiveCharts) -> impl IntoView {

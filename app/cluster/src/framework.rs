@@ -12,8 +12,8 @@ use crate::amounts::AmountTable;
 use crate::executors::ExecutorTable;
 use crate::frameworks::web_ui_url;
 use crate::i18n::ClusterWords;
+use crate::links;
 use crate::tasks::TaskTable;
-use crate::{api, links};
 
 /// The page of a framework.
 #[component]
@@ -24,7 +24,7 @@ pub fn FrameworkPage() -> impl IntoView {
         framework: params.with(|params| params.get("framework").unwrap_or_default()),
         lists: search.with(|search| search.trim_start_matches('?').to_owned()),
     });
-    live_page(query, &[Topic::Agent, Topic::Framework, Topic::Task], api::framework, framework)
+    live_page(query, &[Topic::Agent, Topic::Framework, Topic::Task], kit::read, framework)
 }
 
 fn framework(live: Live<FrameworkDetail>) -> impl IntoView {

@@ -1,12 +1,11 @@
 //! The lists of frameworks, `/ui/frameworks`.
 
-use console_data::{FrameworkRow, Frameworks, Page, Topic};
+use console_data::{FrameworkRow, Frameworks, FrameworksQuery, Page, Topic};
 use kit::components::{CopyButton, Crumb, Crumbs, Find, ListLinks, PageTitle, TimeAgo};
 use kit::format;
 use kit::live::{Live, Rows, live_page};
 use leptos::prelude::*;
 
-use crate::api;
 use crate::i18n::ClusterWords;
 use crate::links;
 
@@ -16,7 +15,7 @@ pub fn FrameworksPage() -> impl IntoView {
     live_page(
         ListLinks::here("").query(),
         &[Topic::Framework, Topic::Task],
-        api::frameworks,
+        |list| kit::read(FrameworksQuery { list }),
         frameworks,
     )
 }

@@ -1,6 +1,6 @@
 //! The cluster console's home page: a summary next to the task tables.
 
-use console_data::{Amount, Home, Overview, TaskCounts, TaskScope, Topic, UseOf};
+use console_data::{Amount, Home, HomeQuery, Overview, TaskCounts, TaskScope, Topic, UseOf};
 use kit::boot::Boot;
 use kit::components::{
     CopyButton, Icon, Masters, NeedsAttention, NoAuthNotice, PageTitle, TimeAgo, UsePanel,
@@ -13,8 +13,6 @@ use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
 use super::tasks::TaskTable;
-use crate::api;
-use crate::api::HomeQuery;
 use crate::i18n::ClusterWords;
 
 /// The home page.
@@ -27,7 +25,7 @@ pub fn HomePage() -> impl IntoView {
     live_page_with_charts(
         query,
         &[Topic::Task, Topic::Agent, Topic::Framework, Topic::Leader, Topic::Attention],
-        api::home,
+        kit::read,
         Signal::stored(Some(UseOf::Cluster)),
         home,
     )

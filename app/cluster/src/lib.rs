@@ -12,7 +12,6 @@ mod agent_actions;
 mod agents;
 mod all_tasks;
 mod amounts;
-pub mod api;
 mod audit;
 mod dialog;
 mod executor;

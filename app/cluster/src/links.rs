@@ -1,6 +1,8 @@
 //! URLs of the cluster console's pages.
 
-use console_data::{ExecutorRow, MapQuery, TaskRow, escape, executor_path, framework_path};
+use console_data::{
+    ExecutorRow, MapQuery, Read as _, TaskRow, escape, executor_path, framework_path,
+};
 use kit::boot::Boot;
 
 /// Path of the ZooKeeper page.

@@ -19,7 +19,6 @@ use leptos::prelude::*;
 use super::dialog::Action;
 use super::links;
 use super::settings::settings;
-use crate::api;
 use crate::i18n::ClusterWords;
 use crate::i18n::switches::{self, SwitchWords};
 
@@ -39,7 +38,7 @@ pub fn MaintenancePage() -> impl IntoView {
             subject: subject.get(),
         }
     });
-    live_page(query, &[Topic::Agent], api::maintenance, move |live| maintenance(live, zone))
+    live_page(query, &[Topic::Agent], kit::read, move |live| maintenance(live, zone))
 }
 
 fn maintenance(live: Live<MaintenancePlan>, zone: Memo<Zone>) -> AnyView {

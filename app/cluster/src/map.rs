@@ -14,7 +14,6 @@ use wire::attention::Resource;
 
 use super::agents::views;
 use super::{agent_actions, links, what_if};
-use crate::api;
 use crate::i18n::ClusterWords;
 use crate::i18n::map::{self as say, MapWords};
 use crate::i18n::what_if::{WhatIfWords, group_title, title};
@@ -28,7 +27,12 @@ pub fn MapPage() -> impl IntoView {
     let search = use_location().search;
     let query =
         Memo::new(move |_| search.with(|it| MapQuery::from_query(it.trim_start_matches('?'))));
-    live_page(query, &[Topic::Agent, Topic::Task, Topic::Framework, Topic::Metrics], api::map, page)
+    live_page(
+        query,
+        &[Topic::Agent, Topic::Task, Topic::Framework, Topic::Metrics],
+        kit::read,
+        page,
+    )
 }
 
 fn page(live: Live<AgentMap>) -> impl IntoView {

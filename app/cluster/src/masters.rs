@@ -1,16 +1,20 @@
 //! The masters, `/ui/masters`.
 
-use console_data::{Overview, Topic};
+use console_data::{Overview, OverviewQuery, Topic};
 use kit::components::{Crumb, Crumbs, Masters, PageTitle};
 use kit::live::{Live, live_page};
 use leptos::prelude::*;
 
-use crate::api;
 use crate::i18n::ClusterWords;
 
 #[component]
 pub fn MastersPage() -> impl IntoView {
-    live_page(Memo::new(|_| ()), &[Topic::Leader, Topic::Metrics], |()| api::overview(), page)
+    live_page(
+        Memo::new(|_| ()),
+        &[Topic::Leader, Topic::Metrics],
+        |()| kit::read(OverviewQuery),
+        page,
+    )
 }
 
 fn page(live: Live<Overview>) -> AnyView {

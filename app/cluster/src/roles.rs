@@ -3,7 +3,7 @@
 mod columns;
 pub(crate) mod quota;
 
-use console_data::{Amount, RoleList, RoleRow, Topic};
+use console_data::{Amount, ListQuery, RoleList, RoleRow, RolesQuery, Topic};
 use kit::boot::Boot;
 use kit::components::{Crumb, Crumbs, Find, ListLinks, Modal, PageTitle, Pager, ResourceBar};
 use kit::format;
@@ -13,7 +13,6 @@ use leptos::prelude::*;
 use self::columns::Columns;
 use super::dialog::{Action, dialogs, input};
 use super::settings::settings;
-use crate::api;
 use crate::i18n::ClusterWords;
 use crate::i18n::switches::{self, SwitchWords};
 
@@ -21,8 +20,12 @@ use crate::i18n::switches::{self, SwitchWords};
 #[component]
 pub fn RolesPage() -> impl IntoView {
     let (list, subject) = (ListLinks::here("").query(), Modal::here().value("subject"));
-    let query = Memo::new(move |_| (list.get(), subject.get()));
-    live_page(query, &[Topic::Agent, Topic::Framework], api::roles, roles)
+    let query = Memo::new(move |_| {
+        let list = list.get();
+        // Without a size, the server would send every role.
+        RolesQuery { list: ListQuery { size: list.page_size(), ..list }, subject: subject.get() }
+    });
+    live_page(query, &[Topic::Agent, Topic::Framework], kit::read, roles)
 }
 
 fn roles(live: Live<RoleList>) -> AnyView {

@@ -19,7 +19,6 @@ use self::children::ChildTable;
 use self::data::DataPanel;
 use self::facts::Facts;
 use super::links;
-use crate::api;
 use crate::i18n::zookeeper::go_to;
 use crate::i18n::{ClusterWords, ZnodeWords};
 
@@ -36,7 +35,7 @@ pub fn ZooKeeperPage() -> impl IntoView {
     let query = Memo::new(move |_| {
         search.with(|search| ZnodeQuery::from_query(search.trim_start_matches('?')))
     });
-    live_page(query, &[Topic::ZooKeeper], api::znode, move |live| page(live, query))
+    live_page(query, &[Topic::ZooKeeper], kit::read, move |live| page(live, query))
 }
 
 fn page(live: Live<ZnodeLookup>, query: Memo<ZnodeQuery>) -> impl IntoView {

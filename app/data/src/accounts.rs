@@ -5,6 +5,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use wire::accounts::Role;
 
+use crate::read::fill_route;
+use crate::{ListQuery, Page, Read, ReadUrl};
+
 pub const MAX_USERS: usize = 1_000;
 /// How many tokens one user may have.
 pub const MAX_TOKENS: usize = 32;
@@ -24,6 +27,46 @@ pub struct User {
     /// When tokens expire or have expired, by label, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub expires_ms: BTreeMap<String, u64>,
+}
+
+/// A request for the users that the caller may see.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct UsersQuery {
+    /// Filter, sort order and page.
+    pub list: ListQuery,
+}
+
+impl Read for UsersQuery {
+    const PATH: &str = wire::accounts::CONSOLE_PATH;
+    type Answer = Page<User>;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self { list: ListQuery::from_query(url.query, "") })
+    }
+
+    fn to_query(&self) -> String {
+        self.list.to_query("")
+    }
+}
+
+/// A request for one user.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct UserQuery {
+    /// The name with which the user signs in.
+    pub name: String,
+}
+
+impl Read for UserQuery {
+    const PATH: &str = "/ui/api/v1/users/{name}";
+    type Answer = UserLookup;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self { name: url.path.text("name") })
+    }
+
+    fn to_path(&self) -> String {
+        fill_route(Self::PATH, &self.name)
+    }
 }
 
 /// `/ui/api/v1/users/NAME`.

@@ -3,10 +3,9 @@
 use serde::{Deserialize, Serialize};
 use wire::alerts::{Alert, List, Mute, Receiver};
 
-use super::list::{escape, query_pairs};
-
-/// `GET` takes an [`AlertsQuery`], and returns [`Alerts`].
-pub const PATH: &str = "/ui/api/v1/alerts";
+use super::list::query_pairs;
+use super::params::QueryBuilder;
+use super::read::{Read, ReadUrl, with_query};
 
 /// How far back alerts that have ended are listed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,13 +71,25 @@ impl AlertsQuery {
 
     /// `path` with the parameters that differ from their defaults.
     pub fn at(&self, path: &str) -> String {
-        let period = if self.period == Period::Day { "" } else { self.period.name() };
-        let all = [("period", period), ("cursor", &self.cursor), ("alert", &self.alert)];
-        let mut url = path.to_owned();
-        for (key, value) in all.into_iter().filter(|(_, value)| !value.is_empty()) {
-            url += &format!("{}{key}={}", if url == path { '?' } else { '&' }, escape(value));
-        }
-        url
+        with_query(path.to_owned(), &self.to_query())
+    }
+}
+
+impl Read for AlertsQuery {
+    const PATH: &str = "/ui/api/v1/alerts";
+    type Answer = Alerts;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self::from_query(url.query))
+    }
+
+    fn to_query(&self) -> String {
+        let period = (self.period != Period::Day).then(|| self.period.name());
+        QueryBuilder::new()
+            .with_optional("period", period)
+            .unless_empty("cursor", &self.cursor)
+            .unless_empty("alert", &self.alert)
+            .finish()
     }
 }
 

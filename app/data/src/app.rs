@@ -12,8 +12,10 @@ use super::cluster::Amount;
 use super::definition::Definition;
 use super::deployments::DeploymentRow;
 use super::history::HistoryQuery;
-use super::list::{ListQuery, PageNumbers, escape, query_pairs};
+use super::list::{ListQuery, PageNumbers, escape};
 use super::logs::LogTask;
+use super::params::Params;
+use super::read::{Read, ReadUrl};
 use super::rollout::Rollout;
 use super::timeline::{RollbackPreview, Timeline};
 use super::usage::Used;
@@ -64,9 +66,8 @@ pub struct AppQuery {
 impl AppQuery {
     /// Parses a query string. Without a valid `show`, all parts are requested.
     pub fn from_query(query: &str) -> Self {
-        let value = |name: &str| query_pairs(query).find(|(key, _)| key == name);
-        let value = |name: &str| value(name).map(|(_, value)| value).unwrap_or_default();
-        let part = match value("show").as_str() {
+        let params = Params::parse(query);
+        let part = match params.get("show").unwrap_or_default() {
             "overview" => AppPart::Overview,
             "instances" => AppPart::Instances,
             "logs" => AppPart::Logs,
@@ -75,10 +76,10 @@ impl AppQuery {
             "timeline" => AppPart::Timeline,
             "configuration" => AppPart::Configuration,
             "debug" => AppPart::Debug,
-            "task" => AppPart::Task(value("task")),
+            "task" => AppPart::Task(params.text("task")),
             _ => AppPart::All,
         };
-        Self { rollback: value("rollback"), ..Self::new(value("id"), part, query) }
+        Self { rollback: params.text("rollback"), ..Self::new(params.text("id"), part, query) }
     }
 
     /// A request for `part`, with those parameters of `query` that it has a use for.
@@ -93,9 +94,18 @@ impl AppQuery {
         }
         request
     }
+}
 
-    /// Formats the request as a query string without `?`.
-    pub fn to_query(&self) -> String {
+impl Read for AppQuery {
+    const PATH: &str = "/ui/api/v1/app";
+    /// `None` if the app does not exist. That is no error, because an app may be destroyed while its page is open.
+    type Answer = Option<AppDetail>;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self::from_query(url.query))
+    }
+
+    fn to_query(&self) -> String {
         let mut query = format!("id={}", escape(&self.id));
         match &self.part {
             AppPart::All => {}

@@ -6,6 +6,7 @@ use wire::attention::{Attention, Concern};
 use super::cluster::QuotaRow;
 use super::deployments::Activity;
 use super::list::{ListQuery, Page, PageNumbers, StateCount, escape, query_pairs, unescape};
+use super::read::{Read, ReadUrl};
 use super::usage::Used;
 
 /// Status of an app in a single word.
@@ -148,31 +149,6 @@ impl AppsQuery {
         request
     }
 
-    /// Formats the request as a query string without `?`. The default request gives an empty string.
-    pub fn to_query(&self) -> String {
-        let join = |names: Vec<&str>| escape(&names.join(",")).replace("%2C", ",");
-        let mut parts = Vec::new();
-        if let Some(group) = &self.group {
-            parts.push(format!("group={}", escape(group).replace("%2F", "/")));
-        }
-        if !self.status.is_empty() {
-            let names = self.status.iter().map(|status| status.name()).collect();
-            parts.push(format!("status={}", join(names)));
-        }
-        if !self.health.is_empty() {
-            let names = self.health.iter().map(|health| health.name()).collect();
-            parts.push(format!("health={}", join(names)));
-        }
-        for label in &self.labels {
-            parts.push(format!("label={}", escape(label).replace("%3A", ":")));
-        }
-        let list = self.list.to_query("");
-        if !list.is_empty() {
-            parts.push(list);
-        }
-        parts.join("&")
-    }
-
     /// Whether a search text or filter is set.
     pub fn is_filtered(&self) -> bool {
         !self.list.q.is_empty()
@@ -227,6 +203,39 @@ impl AppsQuery {
             _ => column.to_owned(),
         };
         Self { list: ListQuery { sort, page: 0, ..self.list.clone() }, ..self.clone() }
+    }
+}
+
+impl Read for AppsQuery {
+    const PATH: &str = "/ui/api/v1/apps";
+    type Answer = AppList;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self::from_query(url.query))
+    }
+
+    fn to_query(&self) -> String {
+        let join = |names: Vec<&str>| escape(&names.join(",")).replace("%2C", ",");
+        let mut parts = Vec::new();
+        if let Some(group) = &self.group {
+            parts.push(format!("group={}", escape(group).replace("%2F", "/")));
+        }
+        if !self.status.is_empty() {
+            let names = self.status.iter().map(|status| status.name()).collect();
+            parts.push(format!("status={}", join(names)));
+        }
+        if !self.health.is_empty() {
+            let names = self.health.iter().map(|health| health.name()).collect();
+            parts.push(format!("health={}", join(names)));
+        }
+        for label in &self.labels {
+            parts.push(format!("label={}", escape(label).replace("%3A", ":")));
+        }
+        let list = self.list.to_query("");
+        if !list.is_empty() {
+            parts.push(list);
+        }
+        parts.join("&")
     }
 }
 

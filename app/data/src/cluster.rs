@@ -1,11 +1,13 @@
 //! Data of the cluster console (port 5050): `/ui/api/v1/{cluster,tasks,agents,frameworks}`.
 
 mod executors;
+mod queries;
 mod switches;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::executors::*;
+pub use self::queries::*;
 pub use self::switches::*;
 use super::list::Page;
 

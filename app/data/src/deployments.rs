@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::apps::Tally;
-use super::list::{escape, query_pairs};
+use super::list::query_pairs;
+use super::params::QueryBuilder;
+use super::read::{Read, ReadUrl};
 use super::timeline::{ChangeState, RollbackPreview};
 
 /// A request for deployments.
@@ -34,14 +36,23 @@ impl DeploymentsQuery {
         }
         request
     }
+}
 
-    /// Formats the request as a query string without `?`.
-    pub fn to_query(&self) -> String {
-        let params = [("id", &self.id), ("before", &self.before), ("rollback", &self.rollback)];
-        let params = params.into_iter().filter(|(_, value)| !value.is_empty());
-        let params = params.map(|(key, value)| format!("{key}={}", escape(value)));
-        let ended = self.with_ended.then(|| "ended=true".to_owned());
-        params.chain(ended).collect::<Vec<_>>().join("&")
+impl Read for DeploymentsQuery {
+    const PATH: &str = "/ui/api/v1/deployments";
+    type Answer = DeploymentList;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self::from_query(url.query))
+    }
+
+    fn to_query(&self) -> String {
+        QueryBuilder::new()
+            .unless_empty("id", &self.id)
+            .unless_empty("before", &self.before)
+            .unless_empty("rollback", &self.rollback)
+            .with_optional("ended", self.with_ended.then_some("true"))
+            .finish()
     }
 }
 

@@ -7,7 +7,7 @@ use wire::domains::checks::{Checks, Leg};
 use wire::domains::requests::{Figures, Request};
 use wire::domains::{Authority, Https, RouteSettings, Source};
 
-use crate::{ListQuery, Page, Spark, escape, query_pairs};
+use crate::{ListQuery, Page, Read, ReadUrl, Spark, escape, query_pairs};
 
 /// A request for the list.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -46,13 +46,26 @@ impl DomainsQuery {
 
     /// The address of the answer.
     pub fn path(&self) -> String {
+        format!("{}?{}", Self::PATH, self.to_query())
+    }
+}
+
+impl Read for DomainsQuery {
+    const PATH: &str = wire::domains::PATH;
+    type Answer = Domains;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self::from_query(url.query))
+    }
+
+    fn to_query(&self) -> String {
         let given = [("scope", &self.scope), ("domain", &self.domain)];
         let given = given.into_iter().filter(|it| !it.1.is_empty());
         let given = given.chain(self.targets.iter().map(|it| ("targets", it)));
         let given: String = given.map(|(name, it)| format!("&{name}={}", escape(it))).collect();
         let fresh = if self.is_fresh { "&fresh=true" } else { "" };
         let requests = self.requests.map(|it| format!("&requests={it}")).unwrap_or_default();
-        format!("{}?{}{given}{fresh}{requests}", wire::domains::PATH, self.list.to_query(""))
+        format!("{}{given}{fresh}{requests}", self.list.to_query(""))
     }
 }
 

@@ -3,10 +3,105 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{FileEntry, Page};
+use super::params::QueryBuilder;
+use super::read::fill_route;
+use super::{FileEntry, ListQuery, Page, Read, ReadUrl, SandboxPath, escape};
 
 /// The files that contain a task's output.
 pub const STREAMS: [&str; 2] = ["stdout", "stderr"];
+
+/// A request for the path of an executor's sandbox on its agent.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SandboxPathQuery {
+    /// Id of the agent.
+    pub agent: String,
+    /// Id of the framework.
+    pub framework: String,
+    /// Id of the executor.
+    pub executor: String,
+}
+
+impl Read for SandboxPathQuery {
+    const PATH: &str = "/ui/api/v1/agents/{id}/sandbox";
+    type Answer = SandboxPath;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self {
+            agent: url.path.text("id"),
+            framework: url.params.text("framework"),
+            executor: url.params.text("executor"),
+        })
+    }
+
+    fn to_query(&self) -> String {
+        QueryBuilder::new()
+            .with("framework", &self.framework)
+            .with("executor", &self.executor)
+            .finish()
+    }
+
+    fn to_path(&self) -> String {
+        fill_route(Self::PATH, &self.agent)
+    }
+}
+
+/// A request for all entries of a folder.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct BrowseQuery {
+    /// Id of the agent.
+    pub agent: String,
+    /// Path of the folder on the agent.
+    pub path: String,
+}
+
+impl Read for BrowseQuery {
+    const PATH: &str = "/ui/api/v1/agents/{id}/files/browse";
+    type Answer = Vec<FileEntry>;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self { agent: url.path.text("id"), path: url.params.text("path") })
+    }
+
+    fn to_query(&self) -> String {
+        QueryBuilder::new().with("path", &self.path).finish()
+    }
+
+    fn to_path(&self) -> String {
+        fill_route(Self::PATH, &self.agent)
+    }
+}
+
+/// A request for one page of a folder. A sandbox may have too many entries to load them all.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct FolderQuery {
+    /// Id of the agent.
+    pub agent: String,
+    /// Path of the folder on the agent.
+    pub path: String,
+    /// Filter, sort order and page.
+    pub list: ListQuery,
+}
+
+impl Read for FolderQuery {
+    const PATH: &str = "/ui/api/v1/agents/{id}/files/folder";
+    type Answer = Folder;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self {
+            agent: url.path.text("id"),
+            path: url.params.text("path"),
+            list: ListQuery::from_query(url.query, ""),
+        })
+    }
+
+    fn to_query(&self) -> String {
+        QueryBuilder::new().with("path", &self.path).append(&self.list.to_query("")).finish()
+    }
+
+    fn to_path(&self) -> String {
+        fill_route(Self::PATH, &self.agent)
+    }
+}
 
 /// `GET /ui/api/v1/agents/{id}/files/folder?path=&q=&sort=&page=`: one page of a folder's entries.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -37,6 +132,39 @@ pub struct PartQuery {
     pub wait: u64,
 }
 
+impl PartQuery {
+    /// The most bytes that an agent returns at once.
+    pub const MAX_LENGTH: u64 = 65_536;
+}
+
+impl Read for PartQuery {
+    const PATH: &str = "/ui/api/v1/agents/{id}/files/read";
+    type Answer = FilePart;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        let number = |name| url.params.get(name)?.parse::<u64>().ok();
+        let offset = url.params.text("offset").parse().unwrap_or(0);
+        // A negative offset counts from the end of the file. Without a `length`, it asks only for the file's size.
+        let default_length = if offset < 0 { 0 } else { Self::MAX_LENGTH };
+        Ok(Self {
+            agent: url.path.text("id"),
+            path: url.params.text("path"),
+            offset,
+            length: number("length").unwrap_or(default_length),
+            wait: number("wait").unwrap_or(0),
+        })
+    }
+
+    fn to_query(&self) -> String {
+        let Self { path, offset, length, wait, .. } = self;
+        format!("path={}&offset={offset}&length={length}&wait={wait}", escape(path))
+    }
+
+    fn to_path(&self) -> String {
+        fill_route(Self::PATH, &self.agent)
+    }
+}
+
 /// A request to search a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SearchQuery {
@@ -51,6 +179,37 @@ pub struct SearchQuery {
     pub offset: u64,
     /// Whether to search towards the start of the file.
     pub is_backward: bool,
+}
+
+impl Read for SearchQuery {
+    const PATH: &str = "/ui/api/v1/agents/{id}/files/search";
+    type Answer = Found;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        let offset = match url.params.get("offset").unwrap_or_default() {
+            "" => 0,
+            text => text
+                .parse()
+                .map_err(|_| format!("offset is `{text}`, but must be a number of bytes"))?,
+        };
+        let is_backward = match url.params.get("back").unwrap_or_default() {
+            "" | "false" => false,
+            "true" => true,
+            text => return Err(format!("back is `{text}`, but must be true or false")),
+        };
+        // The agent validates the text.
+        let (path, text) = (url.params.text("path"), url.params.text("text"));
+        Ok(Self { agent: url.path.text("id"), path, text, offset, is_backward })
+    }
+
+    fn to_query(&self) -> String {
+        let (path, text) = (escape(&self.path), escape(&self.text));
+        format!("path={path}&text={text}&offset={}&back={}", self.offset, self.is_backward)
+    }
+
+    fn to_path(&self) -> String {
+        fill_route(Self::PATH, &self.agent)
+    }
 }
 
 /// Result of a search request. If `found` and `next` are both `None`, there are no more matches in the search

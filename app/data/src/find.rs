@@ -5,7 +5,7 @@ mod pattern;
 use serde::{Deserialize, Serialize};
 
 pub use self::pattern::{Closeness, Pattern};
-use crate::{escape, query_pairs};
+use crate::{Read, ReadUrl, escape, query_pairs};
 
 /// How many results of each kind there are by default.
 pub const DEFAULT_RESULTS: usize = 6;
@@ -48,8 +48,17 @@ impl FindQuery {
         }
         Ok(parsed)
     }
+}
 
-    pub fn to_query(&self) -> String {
+impl Read for FindQuery {
+    const PATH: &str = "/ui/api/v1/find";
+    type Answer = FindResults;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Self::from_query(url.query)
+    }
+
+    fn to_query(&self) -> String {
         let head = format!("q={}&limit={}&typos={}", escape(&self.text), self.limit, self.typos);
         self.within.iter().fold(head, |all, group| all + "&within=" + &escape(group))
     }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use wire::attention::Shortage;
 use wire::marathon::ErrorBody;
 
-use crate::{Amount, escape, query_pairs};
+use crate::{Amount, Read, ReadUrl, escape, query_pairs};
 
 /// Why there is no forecast.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -181,9 +181,19 @@ impl LossQuery {
         }
         Ok(parsed)
     }
+}
 
-    /// Formats the request as a query string without `?`.
-    pub fn to_query(&self) -> String {
+impl Read for LossQuery {
+    const PATH: &str = "/ui/api/v1/what-if";
+    // A forecast has a time limit of its own, after which the page says that it has none.
+    const HAS_DEADLINE: bool = false;
+    type Answer = WhatIf;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Self::from_query(url.query)
+    }
+
+    fn to_query(&self) -> String {
         format!("{}drain={}", repeated("agent", &self.agents), self.is_drain)
     }
 }

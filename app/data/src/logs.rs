@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use wire::attention::Cause;
 
 use super::list::{escape, query_pairs};
+use super::read::{Read, ReadUrl};
 
 /// The value of `since` that stands for the app's last change of definition, or its last restart.
 pub const SINCE_DEPLOYMENT: &str = "deployment";
@@ -96,9 +97,21 @@ impl LogQuery {
     pub fn to_parameters(&self) -> String {
         self.parameters.iter().map(|(key, value)| format!("&{key}={}", escape(value))).collect()
     }
+}
 
-    /// Formats the request as a query string without `?`.
-    pub fn to_query(&self) -> String {
+impl Read for LogQuery {
+    const PATH: &str = wire::logs::PATH;
+    // Logs have time limits of their own, after which the answer names the agents that are late.
+    const HAS_DEADLINE: bool = false;
+    type Answer = wire::logs::Page;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        let mut parameters = url.params.0.clone();
+        parameters.retain(|(name, value)| name != "app" && !value.is_empty());
+        Ok(Self { app: url.params.text("app"), is_group: false, parameters })
+    }
+
+    fn to_query(&self) -> String {
         format!("app={}{}", escape(&self.app), self.to_parameters())
     }
 }

@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 use wire::attention::Resource;
 
-use crate::{AgentRow, AgentState, ListQuery, PageNumbers, WhatIf, escape, query_pairs};
+use crate::params::QueryBuilder;
+use crate::{AgentRow, AgentState, ListQuery, PageNumbers, Params, Read, ReadUrl, WhatIf};
 
 /// A request for the map. A group of agents is named by the id of any agent in it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,39 +31,46 @@ const RESOURCES: [(&str, Resource); 3] =
 impl MapQuery {
     /// Parses a query string. Like those of lists, it ignores what it does not understand.
     pub fn from_query(query: &str) -> Self {
-        let value = |name: &str| query_pairs(query).find(|(key, _)| key == name).map(|it| it.1);
-        let show = value("show").and_then(|show| RESOURCES.into_iter().find(|it| it.0 == show));
+        let params = Params::parse(query);
+        let show = RESOURCES.into_iter().find(|(name, _)| params.get("show") == Some(*name));
         Self {
             list: ListQuery::from_query(query, ""),
             show: show.map(|(_, resource)| resource),
-            by: value("by"),
-            open: value("open").unwrap_or_default(),
-            without: value("without").unwrap_or_default(),
-            is_without_group: value("all").as_deref() == Some("true"),
-            is_unzoomed: value("zoom").as_deref() == Some("false"),
+            by: params.get("by").map(str::to_owned),
+            open: params.text("open"),
+            without: params.text("without"),
+            is_without_group: params.get("all") == Some("true"),
+            is_unzoomed: params.get("zoom") == Some("false"),
         }
-    }
-
-    /// Formats the request as a query string without `?`.
-    pub fn to_query(&self) -> String {
-        let given = |text: &str| (!text.is_empty()).then(|| escape(text));
-        let show = RESOURCES.into_iter().find(|it| Some(it.1) == self.show);
-        let own = [
-            ("show", show.map(|(name, _)| name.to_owned())),
-            ("by", self.by.as_deref().map(escape)),
-            ("open", given(&self.open)),
-            ("without", given(&self.without)),
-            ("all", self.is_without_group.then(|| "true".to_owned())),
-            ("zoom", self.is_unzoomed.then(|| "false".to_owned())),
-        ];
-        let own = own.into_iter().filter_map(|(key, value)| Some(format!("{key}={}", value?)));
-        let list = Some(self.list.to_query("")).filter(|list| !list.is_empty());
-        own.chain(list).collect::<Vec<_>>().join("&")
     }
 
     /// The resource that is drawn.
     pub fn resource(&self) -> Resource {
         self.show.unwrap_or(Resource::Mem)
+    }
+}
+
+impl Read for MapQuery {
+    const PATH: &str = "/ui/api/v1/map";
+    // A forecast has a time limit of its own, after which the page says that it has none.
+    const HAS_DEADLINE: bool = false;
+    type Answer = AgentMap;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self::from_query(url.query))
+    }
+
+    fn to_query(&self) -> String {
+        let show = RESOURCES.into_iter().find(|(_, resource)| self.show == Some(*resource));
+        QueryBuilder::new()
+            .with_optional("show", show.map(|(name, _)| name))
+            .with_optional("by", self.by.as_deref())
+            .unless_empty("open", &self.open)
+            .unless_empty("without", &self.without)
+            .with_optional("all", self.is_without_group.then_some("true"))
+            .with_optional("zoom", self.is_unzoomed.then_some("false"))
+            .append(&self.list.to_query(""))
+            .finish()
     }
 }
 

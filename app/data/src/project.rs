@@ -9,8 +9,9 @@ use wire::projects::Source;
 
 pub use self::graph::*;
 pub use self::proposal::*;
+use crate::params::QueryBuilder;
 use crate::{AppList, AppRow, AppsQuery, GroupRole, GroupRow, HistoryQuery, LogTask, Timeline};
-use crate::{escape, query_pairs};
+use crate::{Params, Read, ReadUrl, escape};
 
 /// With more cards than this, a group opens as a list.
 pub const CARDS_AT_A_GLANCE: usize = 24;
@@ -64,9 +65,9 @@ pub struct ProjectQuery {
 impl ProjectQuery {
     /// Parses a query string.
     pub fn from_query(query: &str) -> Self {
-        let value = |name| query_pairs(query).find(|(key, _)| key == name).map(|(_, it)| it);
-        let tab = value("tab").and_then(|it| ProjectTab::from_name(&it));
-        let mut all = Self { group: value("group").unwrap_or_default(), tab, ..Self::default() };
+        let params = Params::parse(query);
+        let tab = params.get("tab").and_then(ProjectTab::from_name);
+        let mut all = Self { group: params.text("group"), tab, ..Self::default() };
         match tab {
             Some(ProjectTab::History) => all.history = HistoryQuery::from_query(query),
             Some(ProjectTab::List) | None => {
@@ -76,13 +77,48 @@ impl ProjectQuery {
         }
         all
     }
+}
 
-    /// The reverse of [`Self::from_query`].
-    pub fn to_query(&self) -> String {
+impl Read for ProjectQuery {
+    const PATH: &str = "/ui/api/v1/project";
+    /// `None` if nothing is in the group or stands for it.
+    type Answer = Option<ProjectPage>;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self::from_query(url.query))
+    }
+
+    fn to_query(&self) -> String {
         let tab = self.tab.map_or("", ProjectTab::name);
         let (history, list) = (self.history.to_parameters(), self.list.to_query());
         let all = format!("group={}&tab={tab}{history}&{list}", escape(&self.group));
         all.trim_end_matches('&').to_owned()
+    }
+}
+
+/// Asks what the destruction of a group would do to each of its parts.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct FatesQuery {
+    /// Absolute id of the group.
+    pub group: String,
+    /// Whether its volumes would be deleted too.
+    pub with_volumes: bool,
+}
+
+impl Read for FatesQuery {
+    const PATH: &str = "/ui/api/v1/project/fates";
+    type Answer = Fates;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        let with_volumes = url.params.get("volumes") == Some("true");
+        Ok(Self { group: url.params.text("group"), with_volumes })
+    }
+
+    fn to_query(&self) -> String {
+        QueryBuilder::new()
+            .with("group", &self.group)
+            .with("volumes", &self.with_volumes.to_string())
+            .finish()
     }
 }
 

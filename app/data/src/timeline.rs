@@ -6,7 +6,9 @@ use wire::hidden::masked;
 
 use super::deployments::{AppChange, ChangeKind};
 use super::history::HistoryQuery;
-use super::list::{escape, query_pairs};
+use super::list::query_pairs;
+use super::params::QueryBuilder;
+use super::read::{Read, ReadUrl};
 
 /// Whether a rollback restores the state before or after a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,19 +65,26 @@ impl ChangesQuery {
         request.restore.take_if(|_| request.history.is_some());
         request
     }
+}
 
-    /// Formats the request as a query string without `?`.
-    pub fn to_query(&self) -> String {
+impl Read for ChangesQuery {
+    const PATH: &str = "/ui/api/v1/changes";
+    type Answer = ChangeList;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self::from_query(url.query))
+    }
+
+    fn to_query(&self) -> String {
+        let query = QueryBuilder::new().with("scope", &self.scope);
         if let Some(history) = &self.history {
-            return format!(
-                "scope={}&show=history{}",
-                escape(&self.scope),
-                history.to_parameters()
-            );
+            return query.with("show", "history").finish() + &history.to_parameters();
         }
-        let restore = self.restore.as_ref().map(|(side, id)| (side.name(), id));
-        let pairs = [("scope", &self.scope), ("version", &self.version)].into_iter().chain(restore);
-        pairs.map(|(key, value)| format!("{key}={}", escape(value))).collect::<Vec<_>>().join("&")
+        let query = query.with("version", &self.version);
+        match &self.restore {
+            Some((side, id)) => query.with(side.name(), id).finish(),
+            None => query.finish(),
+        }
     }
 }
 

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use wire::attention::{Cause, Fix, Resource};
 
 use super::list::{escape, query_pairs};
+use super::read::{Read, ReadUrl};
 use super::timeline::Operation;
 
 /// How far a chart reaches back.
@@ -120,9 +121,18 @@ impl UseQuery {
         })?;
         Ok(Self { of, period })
     }
+}
 
-    /// Formats the request as a query string without `?`.
-    pub fn to_query(&self) -> String {
+impl Read for UseQuery {
+    const PATH: &str = "/ui/api/v1/use";
+    /// `None` if this process keeps no series, or if the caller may not see these.
+    type Answer = Option<Charts>;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Self::from_query(url.query)
+    }
+
+    fn to_query(&self) -> String {
         let named: &[(&str, &String)] = match &self.of {
             UseOf::Cluster => &[],
             UseOf::Agent(agent) => &[("agent", agent)],

@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 use wire::volumes::{Snapshot, Volume};
 
-use crate::{ListQuery, Page, escape, query_pairs};
+use crate::params::QueryBuilder;
+use crate::{ListQuery, Page, Params, Read, ReadUrl};
 
 /// Selects volumes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,20 +22,34 @@ pub struct VolumesQuery {
 impl VolumesQuery {
     /// Parses a query string.
     pub fn from_query(query: &str) -> Self {
-        let values =
-            |name| query_pairs(query).filter(move |(key, _)| key == name).map(|(_, value)| value);
-        let [subject, volume] =
-            ["subject", "volume"].map(|it| values(it).next().unwrap_or_default());
-        let (list, within) = (ListQuery::from_query(query, ""), values("within").collect());
-        Self { list, within, subject, volume }
+        let params = Params::parse(query);
+        Self {
+            list: ListQuery::from_query(query, ""),
+            within: params.all("within").map(str::to_owned).collect(),
+            subject: params.text("subject"),
+            volume: params.text("volume"),
+        }
+    }
+}
+
+impl Read for VolumesQuery {
+    const PATH: &str = "/ui/api/v1/volumes";
+    type Answer = VolumeList;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self::from_query(url.query))
     }
 
-    /// The reverse of [`Self::from_query`].
-    pub fn to_query(&self) -> String {
-        let within = self.within.iter().map(|id| format!("within={}", escape(id)));
-        let (subject, volume) = (escape(&self.subject), escape(&self.volume));
-        let rest = [format!("subject={subject}&volume={volume}"), self.list.to_query("")];
-        within.chain(rest).collect::<Vec<_>>().join("&")
+    fn to_query(&self) -> String {
+        let mut query = QueryBuilder::new();
+        for id in &self.within {
+            query = query.with("within", id);
+        }
+        query
+            .with("subject", &self.subject)
+            .with("volume", &self.volume)
+            .append(&self.list.to_query(""))
+            .finish()
     }
 }
 

@@ -4,7 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ListQuery, Page, escape, query_pairs};
+use super::params::QueryBuilder;
+use super::{ListQuery, Page, Params, Read, ReadUrl};
 
 /// A request for a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,27 +21,35 @@ pub struct ZnodeQuery {
 impl ZnodeQuery {
     /// Parses a query string. Users type the path by hand, so missing or extra slashes at either end are corrected.
     pub fn from_query(query: &str) -> Self {
-        let value =
-            |name: &str| query_pairs(query).find(|(key, _)| key == name).map(|(_, value)| value);
-        let format = match value("format").as_deref() {
+        let params = Params::parse(query);
+        let format = match params.get("format") {
             Some("text") => Some(DataFormat::Text),
             Some("hex") => Some(DataFormat::Hex),
             _ => None,
         };
-        let path = format!("/{}", value("path").unwrap_or_default().trim_matches('/'));
+        let path = format!("/{}", params.text("path").trim_matches('/'));
         Self { path, format, list: ListQuery::from_query(query, "") }
     }
+}
 
-    /// Formats the request as a query string without `?`.
-    pub fn to_query(&self) -> String {
-        let format = match self.format {
-            Some(DataFormat::Text) => "&format=text",
-            Some(DataFormat::Hex) => "&format=hex",
-            None => "",
-        };
-        let list = self.list.to_query("");
-        let separator = if list.is_empty() { "" } else { "&" };
-        format!("path={}{format}{separator}{list}", escape(&self.path))
+impl Read for ZnodeQuery {
+    const PATH: &str = "/ui/api/v1/zookeeper";
+    type Answer = ZnodeLookup;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self::from_query(url.query))
+    }
+
+    fn to_query(&self) -> String {
+        let format = self.format.map(|format| match format {
+            DataFormat::Text => "text",
+            DataFormat::Hex => "hex",
+        });
+        QueryBuilder::new()
+            .with("path", &self.path)
+            .with_optional("format", format)
+            .append(&self.list.to_query(""))
+            .finish()
     }
 }
 

@@ -1,8 +1,4 @@
-//! Data access for the pages. Only this module, and the `api` of each group of pages, sends requests.
-//!
-//! On the server, a request goes directly to the backend stored in the leptos context, and must finish by the page's
-//! deadline. In the browser, a request goes to `/ui/api/v1/…` on the same origin. Callers use the same function in both
-//! cases.
+//! Data access for the pages. Only this module, and the `api` of a crate of pages, sends requests.
 
 #[cfg(any(feature = "hydrate", test))]
 mod etag_cache;
@@ -11,7 +7,7 @@ mod failed_change;
 pub mod fetch;
 pub mod form;
 
-use console_data::{Charts, FindQuery, FindResults, UseQuery, manual};
+use console_data::Read;
 use futures_util::future::BoxFuture;
 
 pub use self::failed_change::FailedChange;
@@ -20,37 +16,20 @@ use crate::backend::ConsoleError;
 /// A boxed `'static` future that resolves to the requested data or an error.
 pub type Pending<T> = BoxFuture<'static, Result<T, ConsoleError>>;
 
-/// Searches for apps, groups, agents and tasks.
-pub(crate) fn find(query: &FindQuery) -> Pending<FindResults> {
+/// Loads the answer to `query`. Nothing is requested until the future is polled.
+///
+/// The browser fetches it from the same origin. The server calls the [`Backend`](crate::backend::Backend) in the Leptos
+/// context, so call this before the first `await`, while that context is current.
+pub fn read<R: Read>(query: R) -> Pending<R::Answer> {
     #[cfg(feature = "hydrate")]
-    return fetch::json(format!("/ui/api/v1/find?{}", query.to_query()));
+    return fetch::json(query.url());
     #[cfg(not(feature = "hydrate"))]
     {
-        // Never called on the server: only typing in the browser triggers a search.
-        let _ = query;
-        Box::pin(std::future::ready(Ok(FindResults::default())))
-    }
-}
+        use crate::backend::{Backend, typed};
 
-/// Searches the manual's text.
-pub(crate) fn find_in_manual(text: &str) -> Pending<manual::Matches> {
-    let path = format!("{}?q={}", manual::FIND_PATH, console_data::escape(text));
-    #[cfg(feature = "hydrate")]
-    return fetch::json(path);
-    #[cfg(not(feature = "hydrate"))]
-    {
-        drop(path);
-        Box::pin(std::future::ready(Ok(manual::Matches::default())))
+        let backend = leptos::prelude::use_context::<std::sync::Arc<dyn Backend>>();
+        Box::pin(typed(backend.and_then(|backend| backend.answer(Box::new(query)))))
     }
-}
-
-/// Loads the charts of a page, if it has any.
-pub(crate) fn charts(query: Option<UseQuery>) -> Pending<Option<Charts>> {
-    let Some(query) = query else { return Box::pin(std::future::ready(Ok(None))) };
-    #[cfg(feature = "hydrate")]
-    return fetch::json(format!("/ui/api/v1/use?{}", query.to_query()));
-    #[cfg(not(feature = "hydrate"))]
-    ask::<dyn crate::backend::UseBackend, _, _>(move |backend| backend.charts(query))
 }
 
 /// Sends a request only to find out whether the session has ended.
@@ -59,42 +38,4 @@ pub(crate) fn check_session() {
     leptos::task::spawn_local(async {
         let _ = fetch::send("GET", "/ekiden/v1/whoami", None).await;
     });
-}
-
-/// Calls the backend stored in the leptos context. Gives up at the page's deadline.
-#[cfg(not(feature = "hydrate"))]
-pub fn ask<B, T, F>(query: F) -> Pending<T>
-where
-    B: Send + Sync + ?Sized + 'static,
-    T: Send + 'static,
-    F: for<'a> FnOnce(&'a B) -> crate::backend::BackendFuture<'a, T> + Send + 'static,
-{
-    ask_until(leptos::prelude::use_context(), query)
-}
-
-/// Like [`ask`], with another deadline or none.
-#[cfg(not(feature = "hydrate"))]
-pub fn ask_until<B, T, F>(deadline: Option<crate::backend::Deadline>, query: F) -> Pending<T>
-where
-    B: Send + Sync + ?Sized + 'static,
-    T: Send + 'static,
-    F: for<'a> FnOnce(&'a B) -> crate::backend::BackendFuture<'a, T> + Send + 'static,
-{
-    use futures_util::future::{Either, select};
-    use leptos::prelude::use_context;
-
-    let backend = use_context::<std::sync::Arc<B>>();
-    Box::pin(async move {
-        let Some(backend) = backend else {
-            return Err(ConsoleError::Unavailable {
-                reason: "this console has no such page".to_owned(),
-            });
-        };
-        let response = query(&*backend);
-        let Some(deadline) = deadline else { return response.await };
-        match select(response, (deadline.0)()).await {
-            Either::Left((response, _)) => response,
-            Either::Right(_) => Err(ConsoleError::Late),
-        }
-    })
 }

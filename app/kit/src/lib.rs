@@ -24,4 +24,5 @@ pub mod on_demand;
 pub mod session;
 pub mod viewer;
 
+pub use api::read;
 pub use wording::{format, say};

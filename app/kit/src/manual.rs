@@ -1,12 +1,10 @@
 //! The manual and its search, `/ui/manual`. Both consoles have it.
 
-use console_data::manual::{ADDRESS, APPS_ORIGIN, CLUSTER_ORIGIN, Chapter};
-use console_data::query_pairs;
+use console_data::Params;
+use console_data::manual::{ADDRESS, APPS_ORIGIN, CLUSTER_ORIGIN, Chapter, ChapterQuery};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
-use crate::api::Pending;
-use crate::backend::BackendFuture;
 use crate::boot::Boot;
 use crate::components::{Crumb, Crumbs, Icon, PageTitle};
 use crate::i18n::ShellWords;
@@ -20,40 +18,22 @@ crate::words! {
     }
 }
 
-/// Provides the manual's pages.
-pub trait ManualBackend: Send + Sync + 'static {
-    /// The page `name`; without a name the results for `text`, or else the table of contents.
-    fn chapter(&self, name: String, text: String) -> BackendFuture<'_, Chapter>;
-}
-
-/// The name of a page, and the text that is searched for.
-type Query = (String, String);
-
-fn load((name, text): Query) -> Pending<Chapter> {
-    #[cfg(feature = "hydrate")]
-    {
-        let [name, text] = [name, text].map(|it| console_data::escape(&it));
-        crate::api::fetch::json(format!("{}?page={name}&q={text}", console_data::manual::PATH))
-    }
-    #[cfg(not(feature = "hydrate"))]
-    crate::api::ask::<dyn ManualBackend, _, _>(move |backend| backend.chapter(name, text))
-}
-
-fn read(path: &str, search: &str) -> Option<Query> {
+fn query_of(path: &str, search: &str) -> Option<ChapterQuery> {
     let name = path.strip_prefix(ADDRESS)?.trim_matches('/').to_owned();
-    let text = query_pairs(search.trim_start_matches('?')).find(|(key, _)| key == "q");
-    Some((name, text.map(|(_, text)| text).unwrap_or_default()))
+    let text = Params::parse(search.trim_start_matches('?')).text("q");
+    Some(ChapterQuery { name, text })
 }
 
 #[component]
 pub fn ManualPage() -> impl IntoView {
     let location = use_location();
-    let query = Memo::new(move |last: Option<&Query>| {
-        let query = location.pathname.with(|path| location.search.with(|it| read(path, it)));
+    let query = Memo::new(move |last: Option<&ChapterQuery>| {
+        let query =
+            location.pathname.with(|path| location.search.with(|search| query_of(path, search)));
         query.or_else(|| last.cloned()).unwrap_or_default()
     });
     // Its text changes only with the program, that is, with a new leader.
-    live_page(query, &[console_data::Topic::Leader], load, move |live| page(live, query))
+    live_page(query, &[console_data::Topic::Leader], crate::read, move |live| page(live, query))
 }
 
 /// The origin of `url`, as a page from `own` reads it. It goes into HTML and into a command, and comes from the request's
@@ -73,7 +53,7 @@ fn origin(own: &str, url: &str) -> String {
     origin.replace(|it: char| !it.is_ascii_alphanumeric() && !":/.-_[]".contains(it), "")
 }
 
-fn page(live: Live<Chapter>, query: Memo<Query>) -> AnyView {
+fn page(live: Live<Chapter>, query: Memo<ChapterQuery>) -> AnyView {
     let (words, manual) = (ManualWords::here(), ShellWords::here().manual);
     let boot = Boot::here();
     let [apps, cluster] = [&boot.apps_url, &boot.cluster_url].map(|it| origin(&boot.origin, it));
@@ -82,7 +62,7 @@ fn page(live: Live<Chapter>, query: Memo<Query>) -> AnyView {
         live.pick(move |it| it.html.replace(APPS_ORIGIN, &apps).replace(CLUSTER_ORIGIN, &cluster));
     let crumbs = move || {
         let steps = vec![Crumb::link(manual, ADDRESS), Crumb::here(title.get())];
-        query.with(|it| *it != Query::default()).then(|| view! { <Crumbs steps=steps/> })
+        query.with(|it| *it != ChapterQuery::default()).then(|| view! { <Crumbs steps=steps/> })
     };
     let nothing = move || {
         html.with(String::is_empty).then(|| view! { <h1 class="sr">{title}</h1><p class="empty" data-testid="empty">{words.nothing}</p> })
@@ -97,7 +77,7 @@ fn page(live: Live<Chapter>, query: Memo<Query>) -> AnyView {
                         <label class="find">
                             <Icon name="search"/>
                             <span class="sr">{words.search}</span>
-                            <input type="search" name="q" maxlength="200" placeholder=words.search value=move || query.get().1 data-testid="filter-input"/>
+                            <input type="search" name="q" maxlength="200" placeholder=words.search value=move || query.get().text data-testid="filter-input"/>
                         </label>
                     </form>
                 </div>

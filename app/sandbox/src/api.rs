@@ -1,10 +1,7 @@
 //! Requests for sandbox files. Both consoles use them.
 
-use console_data::{FileEntry, FilePart, Folder, Found, ListQuery, PartQuery, SearchQuery, escape};
+use console_data::{FileEntry, FilePart, Folder, FolderQuery, ListQuery, PartQuery, escape};
 use kit::api::Pending;
-use kit::backend::ConsoleError;
-#[cfg(not(feature = "hydrate"))]
-use kit::backend::FilesBackend;
 use serde::{Deserialize, Serialize};
 
 /// Number of bytes to load when a file is opened, and each time the user scrolls past the loaded part.
@@ -56,35 +53,23 @@ pub fn join(folder: &str, name: &str) -> String {
 
 /// Loads the folder and the open file.
 pub fn sandbox(query: SandboxQuery) -> Pending<Sandbox> {
-    #[cfg(feature = "hydrate")]
-    return Box::pin(load_sandbox(query, folder, read));
-    #[cfg(not(feature = "hydrate"))]
-    kit::api::ask::<dyn FilesBackend, _, _>(move |backend| {
-        let folder = |agent, path, list| backend.folder(agent, path, list);
-        let read = |query| backend.read(query);
-        Box::pin(load_sandbox(query, folder, read))
+    let SandboxQuery { agent, path, list, file, offset } = query;
+    let open_file = file.map(|name| {
+        let path = join(&path, &name);
+        let offset = offset.map_or(-1, |offset| i64::try_from(offset).unwrap_or(i64::MAX));
+        let part =
+            PartQuery { agent: agent.clone(), path: path.clone(), offset, length: WINDOW, wait: 0 };
+        (path, kit::read(part))
+    });
+    let folder = kit::read(FolderQuery { agent, path, list });
+    Box::pin(async move {
+        let folder = folder.await?;
+        let opened = match open_file {
+            Some((path, part)) => Some(Opened { path, part: part.await? }),
+            None => None,
+        };
+        Ok(Sandbox { folder, opened })
     })
-}
-
-async fn load_sandbox<F, R, FF, RF>(
-    query: SandboxQuery,
-    folder: F,
-    read: R,
-) -> Result<Sandbox, ConsoleError>
-where
-    F: Fn(String, String, ListQuery) -> FF + Send,
-    R: Fn(PartQuery) -> RF + Send,
-    FF: Future<Output = Result<Folder, ConsoleError>> + Send,
-    RF: Future<Output = Result<FilePart, ConsoleError>> + Send,
-{
-    let folder = folder(query.agent.clone(), query.path.clone(), query.list).await?;
-    let Some(name) = query.file else { return Ok(Sandbox { folder, opened: None }) };
-    let path = join(&query.path, &name);
-    let offset = query.offset.map_or(-1, |offset| i64::try_from(offset).unwrap_or(i64::MAX));
-    let part_query =
-        PartQuery { agent: query.agent, path: path.clone(), offset, length: WINDOW, wait: 0 };
-    let part = read(part_query).await?;
-    Ok(Sandbox { folder, opened: Some(Opened { path, part }) })
 }
 
 /// Whether an entry is a folder.
@@ -95,39 +80,4 @@ pub fn is_folder(entry: &FileEntry) -> bool {
 /// Name of an entry without its folder.
 pub fn name(entry: &FileEntry) -> &str {
     entry.path.rsplit('/').next().unwrap_or(&entry.path)
-}
-
-/// Loads one page of a folder on an agent.
-#[cfg(feature = "hydrate")]
-fn folder(agent: String, path: String, list: ListQuery) -> Pending<Folder> {
-    kit::api::fetch::json(format!("{}&{}", address(&agent, "folder", &path), list.to_query("")))
-}
-
-/// Loads a part of a file on an agent.
-pub fn read(query: PartQuery) -> Pending<FilePart> {
-    #[cfg(feature = "hydrate")]
-    return kit::api::fetch::json(format!(
-        "{}&offset={}&length={}&wait={}",
-        address(&query.agent, "read", &query.path),
-        query.offset,
-        query.length,
-        query.wait
-    ));
-    #[cfg(not(feature = "hydrate"))]
-    kit::api::ask::<dyn FilesBackend, _, _>(move |backend| backend.read(query))
-}
-
-/// Finds the next match in a file on an agent. If only part of the file was searched, returns the offset from which to
-/// continue.
-pub fn search(query: SearchQuery) -> Pending<Found> {
-    #[cfg(feature = "hydrate")]
-    return kit::api::fetch::json(format!(
-        "{}&text={}&offset={}&back={}",
-        address(&query.agent, "search", &query.path),
-        escape(&query.text),
-        query.offset,
-        query.is_backward
-    ));
-    #[cfg(not(feature = "hydrate"))]
-    kit::api::ask::<dyn FilesBackend, _, _>(move |backend| backend.search(query))
 }

@@ -10,7 +10,7 @@ use leptos::prelude::*;
 
 use super::log::{Log, MAX_BYTES};
 use super::view;
-use crate::api::{Opened, SandboxQuery, WINDOW, read, search};
+use crate::api::{Opened, SandboxQuery, WINDOW};
 
 /// Long-poll timeout in seconds: how long the agent may wait for new data. Kept short, because the request is not
 /// cancelled when the user leaves the page.
@@ -133,7 +133,7 @@ impl FollowedFile {
         self.is_paging.set(true);
         let file = self.clone();
         leptos::task::spawn_local(async move {
-            let part = read(query).await;
+            let part = kit::read(query).await;
             file.has_failed.try_set(part.is_err());
             if let Ok(part) = part {
                 file.bytes.try_set(part.size);
@@ -167,13 +167,13 @@ impl FollowedFile {
         &self,
         query: impl FnOnce(String, String) -> SearchQuery,
     ) -> Result<Found, ConsoleError> {
-        search(query(self.agent.clone(), self.path.clone())).await
+        kit::read(query(self.agent.clone(), self.path.clone())).await
     }
 
     /// Loads the lines around an offset.
     pub(super) async fn read_around(&self, byte: u64) -> Result<Log, ConsoleError> {
         let begin = i64::try_from(byte.saturating_sub(WINDOW / 2)).unwrap_or(i64::MAX);
-        let part = read(self.part(begin, WINDOW, 0)).await?;
+        let part = kit::read(self.part(begin, WINDOW, 0)).await?;
         self.bytes.try_set(part.size);
         Ok(Log::around(&part, byte))
     }
@@ -188,7 +188,7 @@ impl FollowedFile {
         let size = self.bytes.try_get_untracked().filter(|size| *size <= MAX_COUNTED_BYTES)?;
         let (mut log, mut lines) = (Log::default(), Vec::new());
         while log.end < size && is_wanted() {
-            let part = read(self.part(log.end.cast_signed(), 2 * WINDOW, 0)).await;
+            let part = kit::read(self.part(log.end.cast_signed(), 2 * WINDOW, 0)).await;
             let part = part.ok().filter(|part| !part.data.is_empty())?;
             lines.extend(log.matches_in_next(&part.data, needle));
         }
@@ -198,7 +198,7 @@ impl FollowedFile {
 
     /// Loads the current end of the file.
     pub(super) async fn read_end(&self) -> Result<Log, ConsoleError> {
-        let part = read(self.part(-1, WINDOW, 0)).await?;
+        let part = kit::read(self.part(-1, WINDOW, 0)).await?;
         self.bytes.try_set(part.size);
         Ok(Log::of(&part))
     }
@@ -308,7 +308,7 @@ fn poll(file: FollowedFile, generation: u32, is_jump: bool) {
         } else {
             file.part_from(end, if is_visible { LONG_POLL_SECONDS } else { 0 })
         };
-        let next = read(query).await;
+        let next = kit::read(query).await;
         if !is_current(&file) {
             return;
         }

@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
-use alert_pages::api::AlertsBackend;
-use axum::extract::{RawQuery, State};
-use axum::http::{Extensions, StatusCode};
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::http::request::Parts;
 use axum::response::Response;
 use axum::routing::get;
 use axum::{Extension, Router};
 use console_data::alerts::{self as data, AlertsQuery, Case, MuteRow};
-use console_data::escape;
-use kit::backend::{BackendFuture, ConsoleError};
+use console_data::{ConsoleError, Read as _, escape};
 use observe::alerts::Alerts;
 use observe::bell::{MUTED_PATH, RINGING_PATH, ringing};
 use observe::console_error;
@@ -20,8 +19,9 @@ use web::auth::Caller;
 use wire::alerts::{Alert, Target};
 use wire::attention::{Cause, Subject};
 
-use crate::Site;
 use crate::api::reply;
+use crate::reads::Source;
+use crate::{ConsoleConfig, Site};
 
 const PAGE_SIZE: usize = 50;
 /// A machine counts as lost just before an alert within this time.
@@ -31,24 +31,13 @@ const AFTER_MS: u64 = 30_000;
 /// The search for it reads at most so many thousands of alerts.
 const MAX_PAGES: usize = 5;
 
+/// What the leading master asks Marathon's leader.
 pub(super) fn routes() -> Router<Site> {
-    Router::new()
-        .route(data::PATH, get(page))
-        .route(RINGING_PATH, get(for_the_master))
-        .route(MUTED_PATH, get(muted))
+    Router::new().route(RINGING_PATH, get(for_the_master)).route(MUTED_PATH, get(muted))
 }
 
 fn missing() -> ConsoleError {
-    ConsoleError::NotFound { what: format!("`{}`", data::PATH) }
-}
-
-async fn page(
-    State(site): State<Site>,
-    extensions: Extensions,
-    RawQuery(query): RawQuery,
-) -> Response {
-    let query = AlertsQuery::from_query(query.as_deref().unwrap_or_default());
-    reply(async { backend(&site, &extensions).ok_or_else(missing)?.page(query).await }.await)
+    ConsoleError::NotFound { what: format!("`{}`", AlertsQuery::PATH) }
 }
 
 async fn for_the_master(
@@ -70,25 +59,26 @@ async fn muted(State(site): State<Site>, Extension(caller): Extension<Caller>) -
     reply(answer.await)
 }
 
-/// The backend for the user who has sent a request; `None` on the cluster console.
-pub(super) fn backend(site: &Site, extensions: &Extensions) -> Option<Arc<dyn AlertsBackend>> {
-    let (alerts, caller) = (site.config.alerts.clone()?, Caller::of(extensions));
-    Some(Arc::new(Reading { alerts, caller, now_ms: (site.config.wall_ms)() }))
-}
-
-struct Reading {
+/// The alerts, mutes and receivers, as one caller may see them.
+pub(crate) struct AlertReader {
     alerts: Alerts,
     caller: Caller,
     now_ms: u64,
 }
 
-impl AlertsBackend for Reading {
-    fn page(&self, query: AlertsQuery) -> BackendFuture<'_, data::Alerts> {
-        Box::pin(async move { self.read(query).await.map_err(console_error) })
+impl Source for AlertReader {
+    /// `None` on the cluster console.
+    fn for_request(config: &ConsoleConfig, request: &Parts) -> Option<Arc<Self>> {
+        let (alerts, caller) = (config.alerts.clone()?, Caller::of(&request.extensions));
+        Some(Arc::new(Self { alerts, caller, now_ms: (config.wall_ms)() }))
     }
 }
 
-impl Reading {
+impl AlertReader {
+    pub(crate) async fn page(&self, query: AlertsQuery) -> Result<data::Alerts, ConsoleError> {
+        self.read(query).await.map_err(console_error)
+    }
+
     async fn read(&self, query: AlertsQuery) -> Result<data::Alerts, ApiError> {
         let Self { alerts, caller, now_ms } = self;
         let since_ms = now_ms.saturating_sub(query.period.ms());

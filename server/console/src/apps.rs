@@ -10,6 +10,7 @@ mod deployments;
 mod detail;
 mod difference;
 mod domains;
+pub(crate) mod dry_runs;
 mod find;
 mod forecast;
 mod history;
@@ -40,16 +41,14 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::Response;
-use console_data::compose::{Pasted, Plan};
-use console_data::domains::{Domains, DomainsQuery};
-use console_data::project::{Draft, Fates, ProjectPage, ProjectQuery, Proposal};
 use console_data::{
-    AppDetail, AppList, AppPart, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
-    DeploymentsQuery, FileEntry, FilePart, Fit, FitQuery, Folder, Found, ListQuery, LogQuery, Loss,
-    LossQuery, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail, VolumeList, VolumesQuery,
+    AppDetail, AppList, AppPart, AppQuery, AppsQuery, BrowseQuery, ChangeList, ChangesQuery,
+    DeploymentList, DeploymentsQuery, FileEntry, FilePart, Folder, FolderQuery, Found, JobsQuery,
+    LogLocation, LogQuery, Page, PartQuery, Read as _, SandboxPath, SandboxPathQuery, SearchQuery,
+    TaskDetail, UpcomingRunsQuery,
 };
 use futures_util::{StreamExt as _, stream};
-use kit::backend::{AppsBackend, BackendFuture, ConsoleError, FilesBackend, LogLocation};
+use kit::backend::{BackendFuture, ConsoleError};
 use marathon_core::Snapshot;
 use model::{AppId, Instant, PathId, TaskId};
 use observe::Observer;
@@ -63,14 +62,16 @@ use observe_core::attention::{About, failure};
 use observe_core::places;
 use store::{PageQuery, TaskFilter, TaskRecord};
 use web::files::LinesRequest;
+use web::query::Query;
 use wire::attention::Attention;
-use wire::marathon::ErrorBody;
+use wire::jobs::Job;
 
+use super::Console;
 use super::files::Download;
 use super::forecast::PossibleOffers;
+use super::reads::{Reads, Route};
 
 pub(super) use self::deployed::routes as deployed_routes;
-pub(super) use self::jobs::upcoming as upcoming_runs;
 pub(crate) use self::pasted::files::UserFiles;
 pub(crate) use self::task_files::find as find_sandbox;
 pub use changes::mark_changes;
@@ -200,215 +201,184 @@ impl AppsConsole {
     }
 }
 
-impl AppsBackend for AppsConsole {
-    fn apps(&self, query: AppsQuery) -> BackendFuture<'_, AppList> {
+impl Console for AppsConsole {
+    fn reads() -> Reads {
+        Reads::shared()
+            .add(Self::apps, Route::WithEtag)
+            .add(Self::app, Route::WithEtag)
+            .add(Self::deployments, Route::WithEtag)
+            .add(Self::changes, Route::WithEtag)
+            .add(Self::jobs, Route::WithEtag)
+            .add(Self::upcoming_runs, Route::WithEtag)
+            .add(Self::volume_page, Route::WithEtag)
+            .add(Self::project_page, Route::WithEtag)
+            .add(Self::fates, Route::WithEtag)
+            .add(Self::domain_list, Route::Public)
+            .add(Self::logs, Route::External)
+            .add(Self::charts, Route::Plain)
+            .add(Self::find, Route::Plain)
+            .add(Self::find_own, Route::Plain)
+            .add(Self::sandbox, Route::Plain)
+            .add(Self::browse, Route::Plain)
+            .add(Self::folder, Route::Plain)
+            .add(Self::file_part, Route::Plain)
+            .add(Self::search_file, Route::Plain)
+    }
+}
+
+impl AppsConsole {
+    pub(crate) async fn apps(&self, query: AppsQuery) -> Result<AppList, ConsoleError> {
         let (disk_full, log_problem) = super::storage_problem(self.observer.marathon.no_space());
-        Box::pin(async move {
-            let (snapshot, now) = self.state()?;
-            let mut list = list::apps(&snapshot, now, &query, self.row_use(&snapshot));
-            self.add_sites(&snapshot, &mut list.page.rows);
-            let group = query.group.as_deref().filter(|group| *group != "/");
-            let group = group.and_then(|id| PathId::parse(id).ok());
-            let attention = async {
-                let Some(about) = group.clone().map(About::Apps) else {
-                    return self.observer.attention_at_start(&snapshot, now).await;
-                };
-                let attention = self.observer.attention_in(&snapshot, now, about, Reader::Page);
-                (attention.await, Default::default())
+        let (snapshot, now) = self.state()?;
+        let mut list = list::apps(&snapshot, now, &query, self.row_use(&snapshot));
+        self.add_sites(&snapshot, &mut list.page.rows);
+        let group = query.group.as_deref().filter(|group| *group != "/");
+        let group = group.and_then(|id| PathId::parse(id).ok());
+        let attention = async {
+            let Some(about) = group.clone().map(About::Apps) else {
+                return self.observer.attention_at_start(&snapshot, now).await;
             };
-            let (role, (attention, left_out), ()) = tokio::join!(
-                async { self.group_role(&snapshot, group.as_ref()?).await },
-                attention,
-                self.diagnose_rows(&snapshot, now, &mut list.page.rows),
-            );
-            Ok(AppList {
-                role,
-                attention,
-                left_out,
-                disk_full,
-                log_problem,
-                masters: super::masters(self.observer.masters.as_ref().map(|it| &it.cluster)),
-                ..list
-            })
+            let attention = self.observer.attention_in(&snapshot, now, about, Reader::Page);
+            (attention.await, Default::default())
+        };
+        let (role, (attention, left_out), ()) = tokio::join!(
+            async { self.group_role(&snapshot, group.as_ref()?).await },
+            attention,
+            self.diagnose_rows(&snapshot, now, &mut list.page.rows),
+        );
+        Ok(AppList {
+            role,
+            attention,
+            left_out,
+            disk_full,
+            log_problem,
+            masters: super::masters(self.observer.masters.as_ref().map(|it| &it.cluster)),
+            ..list
         })
     }
 
-    fn app(&self, query: AppQuery) -> BackendFuture<'_, Option<AppDetail>> {
-        Box::pin(async move {
-            let (snapshot, now) = self.state()?;
-            let Ok(id) = AppId::parse(&query.id) else { return Ok(None) };
-            let Some(mut detail) =
-                detail::app(&snapshot, now, &id, &query, self.row_use(&snapshot))
-            else {
-                return Ok(None);
-            };
-            if !self.observer.caller.sees_values() {
-                detail::hide_values(&mut detail.versions);
+    pub(crate) async fn app(&self, query: AppQuery) -> Result<Option<AppDetail>, ConsoleError> {
+        let (snapshot, now) = self.state()?;
+        let Ok(id) = AppId::parse(&query.id) else { return Ok(None) };
+        let Some(mut detail) = detail::app(&snapshot, now, &id, &query, self.row_use(&snapshot))
+        else {
+            return Ok(None);
+        };
+        if !self.observer.caller.sees_values() {
+            detail::hide_values(&mut detail.versions);
+        }
+        if query.part != AppPart::All {
+            detail.share_long_labels();
+        }
+        if matches!(query.part, AppPart::All | AppPart::Instances | AppPart::Overview) {
+            detail.addresses = self.addresses(&snapshot, &id);
+        }
+        detail.rollout = self.rollout(&snapshot, now, &id);
+        (detail.attention, ()) = tokio::join!(
+            self.observer.attention_in(&snapshot, now, About::Apps(id.clone()), Reader::Page),
+            self.diagnose_rows(&snapshot, now, std::slice::from_mut(&mut detail.row)),
+        );
+        match &query.part {
+            AppPart::Overview => {
+                (detail.volumes, detail.timeline, detail.output) = tokio::join!(
+                    self.first_volumes(&snapshot, &id),
+                    self.latest_events(&snapshot, &id, overview::EVENTS),
+                    self.last_output(&snapshot, &id)
+                );
             }
-            if query.part != AppPart::All {
-                detail.share_long_labels();
+            AppPart::All | AppPart::Debug if detail.queue.is_some() => {
+                let diagnosis = self.observer.diagnosis(&snapshot, now, Reader::Page).await;
+                detail.no_place = snapshot.apps.get(&id).and_then(|it| diagnosis.shortage(it));
             }
-            if matches!(query.part, AppPart::All | AppPart::Instances | AppPart::Overview) {
-                detail.addresses = self.addresses(&snapshot, &id);
+            AppPart::Logs => {
+                let (events, tasks) = tokio::join!(
+                    self.latest_events(&snapshot, &id, overview::EVENTS_AMONG_LINES),
+                    self.observer.log_tasks(&id)
+                );
+                (detail.timeline, detail.log_tasks) = (events, tasks?);
             }
-            detail.rollout = self.rollout(&snapshot, now, &id);
-            (detail.attention, ()) = tokio::join!(
-                self.observer.attention_in(&snapshot, now, About::Apps(id.clone()), Reader::Page),
-                self.diagnose_rows(&snapshot, now, std::slice::from_mut(&mut detail.row)),
-            );
-            match &query.part {
-                AppPart::Overview => {
-                    (detail.volumes, detail.timeline, detail.output) = tokio::join!(
-                        self.first_volumes(&snapshot, &id),
-                        self.latest_events(&snapshot, &id, overview::EVENTS),
-                        self.last_output(&snapshot, &id)
-                    );
-                }
-                AppPart::All | AppPart::Debug if detail.queue.is_some() => {
-                    let diagnosis = self.observer.diagnosis(&snapshot, now, Reader::Page).await;
-                    detail.no_place = snapshot.apps.get(&id).and_then(|it| diagnosis.shortage(it));
-                }
-                AppPart::Logs => {
-                    let (events, tasks) = tokio::join!(
-                        self.latest_events(&snapshot, &id, overview::EVENTS_AMONG_LINES),
-                        self.observer.log_tasks(&id)
-                    );
-                    (detail.timeline, detail.log_tasks) = (events, tasks?);
-                }
-                AppPart::History => {
-                    detail.timeline = self.history_of(&snapshot, &id, &query.history).await?;
-                }
-                AppPart::Timeline => {
-                    detail.timeline =
-                        timeline::of_app(&snapshot, self.observer.history.as_ref(), &id).await;
-                }
-                AppPart::Task(task) => self.add_task(&mut detail, &snapshot, now, &id, task).await,
-                _ => {}
+            AppPart::History => {
+                detail.timeline = self.history_of(&snapshot, &id, &query.history).await?;
             }
-            Ok(Some(detail))
-        })
-    }
-
-    fn deployments(&self, query: DeploymentsQuery) -> BackendFuture<'_, DeploymentList> {
-        Box::pin(async move {
-            let (snapshot, now) = self.state()?;
-            let mut list = deployments::running(&snapshot, now, &query);
-            self.diagnose_deployments(&snapshot, now, &mut list.rows).await;
-            let wants_ended =
-                if query.id.is_empty() { query.with_ended } else { list.rows.is_empty() };
-            if let Some(history) = self.observer.history.as_ref().filter(|_| wants_ended) {
-                deployments::add_ended(
-                    &mut list,
-                    &snapshot,
-                    history,
-                    &query,
-                    self.observer.scope.as_ref(),
-                )
-                .await;
+            AppPart::Timeline => {
+                detail.timeline =
+                    timeline::of_app(&snapshot, self.observer.history.as_ref(), &id).await;
             }
-            Ok(list)
-        })
+            AppPart::Task(task) => self.add_task(&mut detail, &snapshot, now, &id, task).await,
+            _ => {}
+        }
+        Ok(Some(detail))
     }
 
-    fn changes(&self, query: ChangesQuery) -> BackendFuture<'_, ChangeList> {
-        Box::pin(async move {
-            let (snapshot, _) = self.state()?;
-            let Some(page) = &query.history else {
-                let mut list = records::changes(&snapshot, &query)?;
-                if !self.observer.caller.sees_values() {
-                    list.definitions.iter_mut().for_each(|it| *it = it.masked());
-                }
-                return Ok(list);
-            };
-            let scope = records::parse_scope(&query.scope)?;
-            let history = self.history_of(&snapshot, &scope, page).await?;
-            Ok(ChangeList { scope: scope.to_string(), history, ..ChangeList::default() })
-        })
-    }
-
-    fn jobs(&self, query: String) -> BackendFuture<'_, console_data::Page<wire::jobs::Job>> {
-        Box::pin(
-            async move { Ok(jobs::page(&self.state()?.0.jobs, &query, &self.observer.caller)) },
-        )
-    }
-
-    fn domains(&self, query: DomainsQuery) -> BackendFuture<'_, Domains> {
-        Box::pin(self.domain_list(query))
-    }
-
-    fn volumes(&self, query: VolumesQuery) -> BackendFuture<'_, VolumeList> {
-        Box::pin(self.volume_page(query))
-    }
-
-    fn review(
+    pub(crate) async fn deployments(
         &self,
-        id: String,
-        update: Vec<u8>,
-        is_whole: bool,
-    ) -> BackendFuture<'_, Result<Review, (u16, ErrorBody)>> {
-        let settings = self.observer.marathon.settings();
-        Box::pin(async move {
-            let (snapshot, _) = self.state()?;
-            let rules = review::Rules::of(&settings, self.observer.scope.is_some());
-            let review = review::review(&snapshot, rules, &id, &update, is_whole);
-            if self.observer.caller.sees_values() {
-                return Ok(review);
+        query: DeploymentsQuery,
+    ) -> Result<DeploymentList, ConsoleError> {
+        let (snapshot, now) = self.state()?;
+        let mut list = deployments::running(&snapshot, now, &query);
+        self.diagnose_deployments(&snapshot, now, &mut list.rows).await;
+        let wants_ended = if query.id.is_empty() { query.with_ended } else { list.rows.is_empty() };
+        if let Some(history) = self.observer.history.as_ref().filter(|_| wants_ended) {
+            deployments::add_ended(
+                &mut list,
+                &snapshot,
+                history,
+                &query,
+                self.observer.scope.as_ref(),
+            )
+            .await;
+        }
+        Ok(list)
+    }
+
+    async fn changes(&self, query: ChangesQuery) -> Result<ChangeList, ConsoleError> {
+        let (snapshot, _) = self.state()?;
+        let Some(page) = &query.history else {
+            let mut list = records::changes(&snapshot, &query)?;
+            if !self.observer.caller.sees_values() {
+                list.definitions.iter_mut().for_each(|it| *it = it.masked());
             }
-            // A mark on what has changed would tell a viewer whether a guess is right.
-            Ok(review.map(|it| Review {
-                before: it.before.as_ref().map(|it| it.masked(it)),
-                after: it.after.masked(&it.after),
-                ..it
-            }))
-        })
+            return Ok(list);
+        };
+        let scope = records::parse_scope(&query.scope)?;
+        let history = self.history_of(&snapshot, &scope, page).await?;
+        Ok(ChangeList { scope: scope.to_string(), history, ..ChangeList::default() })
     }
 
-    fn compose(&self, pasted: Pasted) -> BackendFuture<'_, Plan> {
-        Box::pin(self.plan_for(pasted))
+    pub(crate) async fn jobs(
+        &self,
+        JobsQuery { query }: JobsQuery,
+    ) -> Result<Page<Job>, ConsoleError> {
+        let (snapshot, _) = self.state()?;
+        Ok(jobs::page(&snapshot.jobs, &query, &self.observer.caller))
     }
 
-    fn project(&self, query: ProjectQuery) -> BackendFuture<'_, Option<ProjectPage>> {
-        Box::pin(self.project_page(query))
+    async fn upcoming_runs(
+        &self,
+        UpcomingRunsQuery { query }: UpcomingRunsQuery,
+    ) -> Result<Option<Vec<String>>, ConsoleError> {
+        Ok(jobs::upcoming(&Query::parse(&query)))
     }
 
-    fn proposal(&self, draft: Draft) -> BackendFuture<'_, Proposal> {
-        Box::pin(self.propose(draft))
+    async fn logs(&self, query: LogQuery) -> Result<wire::logs::Page, ConsoleError> {
+        self.observer.log_page(&Query::parse(&query.to_query())).await
     }
 
-    fn fates(&self, group: String, with_volumes: bool) -> BackendFuture<'_, Fates> {
-        Box::pin(async move { self.fates_of(&group, with_volumes) })
-    }
-
-    fn fit(&self, query: FitQuery, body: Vec<u8>) -> BackendFuture<'_, Fit> {
-        Box::pin(async move { self.forecast_fit(&query, &body).await })
-    }
-
-    fn loss(&self, query: LossQuery) -> BackendFuture<'_, Loss> {
-        Box::pin(async move { self.forecast_loss(&query).await })
-    }
-
-    fn logs(&self, query: LogQuery) -> BackendFuture<'_, wire::logs::Page> {
-        Box::pin(async move {
-            self.observer.log_page(&web::query::Query::parse(&query.to_query())).await
-        })
-    }
-
-    fn log_location(&self, task: String) -> BackendFuture<'_, LogLocation> {
-        Box::pin(async move {
-            let (snapshot, _) = self.state()?;
-            let not_found = || ConsoleError::NotFound { what: format!("Task '{task}'") };
-            let id = TaskId::named(&task).ok_or_else(not_found)?;
-            if let Some(place) = places::place(&snapshot, &id) {
-                return Ok(place);
-            }
-            let record = self.ended_task_record(&snapshot, &id).await;
-            let place = record.map(|record| LogLocation {
-                agent: record.agent_id,
-                framework: record.framework_id,
-                executor: record.executor_id,
-            });
-            place.ok_or_else(not_found)
-        })
+    /// Finds the agent and the executor of a task, even if it has ended.
+    pub(crate) async fn log_location(&self, task: String) -> Result<LogLocation, ConsoleError> {
+        let (snapshot, _) = self.state()?;
+        let not_found = || ConsoleError::NotFound { what: format!("Task '{task}'") };
+        let id = TaskId::named(&task).ok_or_else(not_found)?;
+        if let Some(place) = places::place(&snapshot, &id) {
+            return Ok(place);
+        }
+        let record = self.ended_task_record(&snapshot, &id).await;
+        let place = record.map(|record| LogLocation {
+            agent: record.agent_id,
+            framework: record.framework_id,
+            executor: record.executor_id,
+        });
+        place.ok_or_else(not_found)
     }
 }
 
@@ -426,37 +396,38 @@ impl Download for AppsConsole {
     }
 }
 
-impl FilesBackend for AppsConsole {
-    fn browse(&self, agent: String, path: String) -> BackendFuture<'_, Vec<FileEntry>> {
-        self.files_if(self.may_read(path.clone()), |files| files.browse(agent, path))
-    }
-
-    fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
-        if self.observer.caller.sees_values() {
-            return self
-                .files_if(self.may_read(path.clone()), |files| files.folder(agent, path, query));
-        }
-        self.files_if(self.may_read(format!("{path}/stdout")), |files| {
-            Box::pin(super::files::output_folder(|query| files.folder(agent, path, query)))
-        })
-    }
-
-    fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {
-        self.files_if(self.may_read(query.path.clone()), |files| files.read(query))
-    }
-
-    fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
-        self.files_if(self.may_read(query.path.clone()), |files| files.search(query))
-    }
-
-    fn sandbox(
+impl AppsConsole {
+    async fn browse(
         &self,
-        agent: String,
-        framework: String,
-        executor: String,
-    ) -> BackendFuture<'_, SandboxPath> {
-        self.files_if(self.may_open(framework.clone(), executor.clone()), |files| {
-            files.sandbox(agent, framework, executor)
-        })
+        BrowseQuery { agent, path }: BrowseQuery,
+    ) -> Result<Vec<FileEntry>, ConsoleError> {
+        self.files_if(self.may_read(path.clone()), |files| files.browse(agent, path)).await
+    }
+
+    async fn folder(&self, query: FolderQuery) -> Result<Folder, ConsoleError> {
+        let FolderQuery { agent, path, list } = query;
+        if self.observer.caller.sees_values() {
+            let is_allowed = self.may_read(path.clone());
+            return self.files_if(is_allowed, |files| files.folder(agent, path, list)).await;
+        }
+        let is_allowed = self.may_read(format!("{path}/stdout"));
+        let output_only = self.files_if(is_allowed, |files| {
+            Box::pin(super::files::output_folder(|list| files.folder(agent, path, list)))
+        });
+        output_only.await
+    }
+
+    async fn file_part(&self, query: PartQuery) -> Result<FilePart, ConsoleError> {
+        self.files_if(self.may_read(query.path.clone()), |files| files.read(query)).await
+    }
+
+    async fn search_file(&self, query: SearchQuery) -> Result<Found, ConsoleError> {
+        self.files_if(self.may_read(query.path.clone()), |files| files.search(query)).await
+    }
+
+    async fn sandbox(&self, query: SandboxPathQuery) -> Result<SandboxPath, ConsoleError> {
+        let SandboxPathQuery { agent, framework, executor } = query;
+        let is_allowed = self.may_open(framework.clone(), executor.clone());
+        self.files_if(is_allowed, |files| files.sandbox(agent, framework, executor)).await
     }
 }

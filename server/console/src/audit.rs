@@ -1,27 +1,40 @@
-//! The backend of the audit page.
+//! Supplies the data of the audit page.
 
 use std::sync::Arc;
 
-use axum::http::Extensions;
-use cluster_pages::api::audit::AuditBackend;
-use kit::backend::BackendFuture;
+use axum::http::request::Parts;
+use console_data::{AuditQuery, ConsoleError};
 use observe::console_error;
 use observe::history::audit::Reader;
 use store::History;
-use web::auth::Caller;
+use web::auth::{Caller, is_administration};
 use wire::audit::Entry;
 use wire::history::HistoryPage;
 
-/// `None` unless the request's extensions contain a [`History`] and a [`Caller`].
-pub(crate) fn backend(extensions: &Extensions) -> Option<Arc<dyn AuditBackend>> {
-    let history = extensions.get::<History>()?.clone();
-    Some(Arc::new(Trail(Reader { history, caller: extensions.get::<Caller>()?.clone() })))
+use crate::ConsoleConfig;
+use crate::reads::Source;
+
+/// The audit trail, as one caller may see it.
+pub(crate) struct AuditTrail(Reader);
+
+impl Source for AuditTrail {
+    /// `None` unless the request's extensions contain a [`History`] and a [`Caller`].
+    fn for_request(_: &ConsoleConfig, request: &Parts) -> Option<Arc<Self>> {
+        // A page is also rendered for other spellings of its path, for which the stricter checks have not run.
+        if !is_administration(&request.method, request.uri.path()) {
+            return None;
+        }
+        let history = request.extensions.get::<History>()?.clone();
+        let caller = request.extensions.get::<Caller>()?.clone();
+        Some(Arc::new(Self(Reader { history, caller })))
+    }
 }
 
-struct Trail(Reader);
-
-impl AuditBackend for Trail {
-    fn entries(&self, query: String) -> BackendFuture<'_, HistoryPage<Entry>> {
-        Box::pin(async move { self.0.read(Some(query)).await.map_err(console_error) })
+impl AuditTrail {
+    pub(crate) async fn entries(
+        &self,
+        AuditQuery { query }: AuditQuery,
+    ) -> Result<HistoryPage<Entry>, ConsoleError> {
+        self.0.read(Some(query)).await.map_err(console_error)
     }
 }

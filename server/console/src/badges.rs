@@ -1,8 +1,10 @@
 //! The numbers in the top bar. Each is a number in JSON, or `null` while it is not known.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
+use axum::http::Extensions;
 use axum::routing::get;
 use axum::{Extension, Json, Router};
 use console_data::{DeploymentsQuery, Topic};
@@ -10,7 +12,8 @@ use observe::bell::Bell;
 use tokio::time::timeout;
 use web::auth::Caller;
 
-use crate::{Backend, ChangeFeed, Site};
+use crate::apps::AppsConsole;
+use crate::{ChangeFeed, Site};
 
 /// How long a page waits for the number of alerts. The browser asks again if it is missing.
 pub(super) const PAGE_PATIENCE: Duration = Duration::from_millis(500);
@@ -21,9 +24,8 @@ pub(super) fn routes() -> Router<Site> {
     let of_alerts = async |State(site): State<Site>, Extension(caller): Extension<Caller>| {
         Json(alerts(&site, &caller, site.config.deadline).await)
     };
-    let of_deployments = async |State(site): State<Site>,
-                                Extension(backend): Extension<Backend>| {
-        Json(deployments(&site, &backend).await)
+    let of_deployments = async |State(site): State<Site>, extensions: Extensions| {
+        Json(deployments(&site, &extensions).await)
     };
     Router::new()
         .route("/ui/api/v1/badges/alerts", get(of_alerts))
@@ -41,9 +43,9 @@ pub(super) async fn alerts(site: &Site, caller: &Caller, patience: Duration) -> 
     Some(timeout(patience, count).await.ok()?? as u64)
 }
 
-/// How many deployments are in progress.
-pub(super) async fn deployments(site: &Site, backend: &Backend) -> Option<u64> {
-    let Backend::Apps(backend) = backend else { return None };
+/// How many deployments are in progress; `None` on the cluster console.
+pub(super) async fn deployments(site: &Site, extensions: &Extensions) -> Option<u64> {
+    let backend = extensions.get::<Arc<AppsConsole>>()?;
     let list = timeout(site.config.deadline, backend.deployments(DeploymentsQuery::default()));
     Some(list.await.ok()?.ok()?.rows.len() as u64)
 }

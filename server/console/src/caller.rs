@@ -9,10 +9,9 @@ use axum::extract::Request;
 use axum::middleware::map_request;
 use web::auth::Caller;
 
-use super::Backend;
+use super::Console;
 use super::attention::Diagnose;
 use super::files::Download;
-use super::find::Find;
 
 /// A backend whose responses depend on the caller's permissions.
 pub trait ForCaller {
@@ -20,26 +19,15 @@ pub trait ForCaller {
     fn for_caller(self: Arc<Self>, caller: &Caller) -> Arc<Self>;
 }
 
-/// Adds a caller-specific backend to each request's extensions. Different handlers extract the backend as different
-/// trait objects, so it is inserted once for each of those traits, and once as itself.
-pub(super) fn provide<B>(router: Router, shared: Arc<B>, erase: fn(Arc<B>) -> Backend) -> Router
-where
-    B: ForCaller + Download + Diagnose + Find,
-{
+/// Adds a caller-specific backend to each request's extensions: under its own type, and as the trait objects that the
+/// handlers of both consoles extract.
+pub(super) fn provide<C: Console>(router: Router, shared: Arc<C>) -> Router {
     router.layer(map_request(move |mut request: Request| {
         let extensions = request.extensions_mut();
         let scoped = Arc::clone(&shared).for_caller(extensions.get_or_insert_default::<Caller>());
         extensions.insert(Arc::clone(&scoped) as Arc<dyn Download>);
         extensions.insert(Arc::clone(&scoped) as Arc<dyn Diagnose>);
-        extensions.insert(Arc::clone(&scoped) as Arc<dyn Find>);
-        extensions.insert(Arc::clone(&scoped));
-        let backend = erase(scoped);
-        extensions.insert(backend.files());
-        match backend.clone() {
-            Backend::Cluster(cluster) => drop(extensions.insert(cluster)),
-            Backend::Apps(apps) => drop(extensions.insert(apps)),
-        }
-        extensions.insert(backend);
+        extensions.insert(scoped);
         std::future::ready(request)
     }))
 }

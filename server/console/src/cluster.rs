@@ -18,12 +18,13 @@ mod what_if;
 use std::sync::Arc;
 
 use console_data::{
-    AgentDetail, AgentMap, AgentRow, ExecutorDetail, ExecutorQuery, FileEntry, FilePart, Folder,
-    Found, FrameworkDetail, FrameworkQuery, Frameworks, Home, ListQuery, LossQuery,
-    MaintenancePlan, MaintenanceQuery, MapQuery, Overview, Page, PartQuery, RoleList, SandboxPath,
-    SearchQuery, TaskRow, TaskScope, Topic, WhatIf, ZnodeLookup, ZnodeQuery,
+    AgentDetail, AgentQuery, AgentRow, AgentsQuery, BrowseQuery, ExecutorDetail, ExecutorQuery,
+    FileEntry, FilePart, Folder, FolderQuery, Found, FrameworkDetail, FrameworkQuery, Frameworks,
+    FrameworksQuery, Home, HomeQuery, ListQuery, MaintenancePlan, MaintenanceQuery, Overview,
+    OverviewQuery, Page, PartQuery, RoleList, RolesQuery, SandboxPath, SandboxPathQuery,
+    SearchQuery, TaskRow, TaskScope, TasksQuery, Topic, ZnodeLookup, ZnodeQuery,
 };
-use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
+use kit::backend::{BackendFuture, ConsoleError};
 use master_core::Snapshot;
 use tokio::sync::watch;
 
@@ -31,10 +32,11 @@ use web::auth::policy::Action;
 use web::auth::{Caller, Exposure, Login};
 use web::files::LinesRequest;
 
-use super::ForCaller;
 use super::events::ChangeFeed;
 use super::files::{Download, read_folder};
 use super::lists::page_of;
+use super::reads::{Reads, Route};
+use super::{Console, ForCaller};
 use crate::attention::Diagnose as _;
 use observe::attention::masters::Masters;
 use observe::attention::{Peer, Reader};
@@ -161,21 +163,12 @@ impl ClusterConsole {
         tasks
     }
 
-    fn tasks_of(&self, snapshot: &Snapshot, scope: TaskScope) -> Vec<TaskRow> {
-        match scope {
+    fn task_page(&self, snapshot: &Snapshot, scope: TaskScope, list: ListQuery) -> Page<TaskRow> {
+        let tasks = match scope {
             TaskScope::Completed => self.completed(snapshot),
             TaskScope::Active | TaskScope::Unreachable => rows::tasks(snapshot, scope),
-        }
-    }
-
-    fn read<T>(
-        &self,
-        build: impl FnOnce(&Snapshot) -> Result<T, ConsoleError>,
-    ) -> BackendFuture<'_, T>
-    where
-        T: Send + 'static,
-    {
-        Box::pin(std::future::ready(self.visible().and_then(|snapshot| build(&snapshot))))
+        };
+        page_of(tasks, &ordered(scope, list))
     }
 
     /// What the caller may see of the latest snapshot.
@@ -233,49 +226,41 @@ impl ForCaller for ClusterConsole {
     }
 }
 
-impl FilesBackend for ClusterConsole {
-    fn browse(&self, agent: String, path: String) -> BackendFuture<'_, Vec<FileEntry>> {
-        Box::pin(async move { self.http.browse(&self.files_of(&agent, &path)?, &path).await })
-    }
-
-    fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
-        Box::pin(async move {
-            if self.caller.sees_values() {
-                return read_folder(&self.http, &self.files_of(&agent, &path)?, &path, &query)
-                    .await;
-            }
-            let (base, path) = (&self.files_of(&agent, &format!("{path}/stdout"))?, &path);
-            super::files::output_folder(|query| async move {
-                read_folder(&self.http, base, path, &query).await
-            })
-            .await
-        })
-    }
-
-    fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {
-        Box::pin(
-            async move { self.http.read(&self.files_of(&query.agent, &query.path)?, &query).await },
-        )
-    }
-
-    fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
-        Box::pin(async move {
-            self.http.search(&self.files_of(&query.agent, &query.path)?, &query).await
-        })
-    }
-
-    fn sandbox(
+impl ClusterConsole {
+    async fn browse(
         &self,
-        agent: String,
-        framework: String,
-        executor: String,
-    ) -> BackendFuture<'_, SandboxPath> {
-        self.read(|snapshot| {
-            snapshot.agents.get(agent.as_str()).ok_or_else(|| no_agent(&agent))?;
-            // An agent serves each sandbox under two paths: the full path, and the short path that is used here.
-            Ok(SandboxPath {
-                path: format!("/frameworks/{framework}/executors/{executor}/runs/latest"),
-            })
+        BrowseQuery { agent, path }: BrowseQuery,
+    ) -> Result<Vec<FileEntry>, ConsoleError> {
+        self.http.browse(&self.files_of(&agent, &path)?, &path).await
+    }
+
+    async fn folder(&self, query: FolderQuery) -> Result<Folder, ConsoleError> {
+        let FolderQuery { agent, path, list } = &query;
+        if self.caller.sees_values() {
+            return read_folder(&self.http, &self.files_of(agent, path)?, path, list).await;
+        }
+        let base = &self.files_of(agent, &format!("{path}/stdout"))?;
+        super::files::output_folder(|list| async move {
+            read_folder(&self.http, base, path, &list).await
+        })
+        .await
+    }
+
+    async fn file_part(&self, query: PartQuery) -> Result<FilePart, ConsoleError> {
+        self.http.read(&self.files_of(&query.agent, &query.path)?, &query).await
+    }
+
+    async fn search_file(&self, query: SearchQuery) -> Result<Found, ConsoleError> {
+        self.http.search(&self.files_of(&query.agent, &query.path)?, &query).await
+    }
+
+    async fn sandbox(&self, query: SandboxPathQuery) -> Result<SandboxPath, ConsoleError> {
+        let SandboxPathQuery { agent, framework, executor } = query;
+        let snapshot = self.visible()?;
+        snapshot.agents.get(agent.as_str()).ok_or_else(|| no_agent(&agent))?;
+        // An agent serves each sandbox under two paths: the full path, and the short path that is used here.
+        Ok(SandboxPath {
+            path: format!("/frameworks/{framework}/executors/{executor}/runs/latest"),
         })
     }
 }
@@ -295,105 +280,121 @@ impl Download for ClusterConsole {
     }
 }
 
-impl ClusterBackend for ClusterConsole {
-    fn overview(&self) -> BackendFuture<'_, Overview> {
-        self.read(|snapshot| Ok(self.overview_of(snapshot)))
+impl Console for ClusterConsole {
+    fn reads() -> Reads {
+        Reads::shared()
+            .add(Self::overview, Route::WithEtag)
+            .add(Self::home, Route::WithEtag)
+            .add(Self::tasks, Route::WithEtag)
+            .add(Self::agents, Route::WithEtag)
+            .add(Self::agent, Route::WithEtag)
+            .add(Self::agent_map, Route::WithEtag)
+            .add(Self::what_if_lost, Route::WithEtag)
+            .add(Self::frameworks, Route::WithEtag)
+            .add(Self::framework, Route::WithEtag)
+            .add(Self::executor, Route::WithEtag)
+            .add(Self::maintenance, Route::WithEtag)
+            .add(Self::roles, Route::WithEtag)
+            .add(Self::znode, Route::WithEtag)
+            .add(Self::charts, Route::Plain)
+            .add(Self::find, Route::Plain)
+            .add(Self::find_own, Route::Plain)
+            .add(Self::sandbox, Route::Plain)
+            .add(Self::browse, Route::Plain)
+            .add(Self::folder, Route::Plain)
+            .add(Self::file_part, Route::Plain)
+            .add(Self::search_file, Route::Plain)
+    }
+}
+
+impl ClusterConsole {
+    pub(crate) async fn overview(&self, _: OverviewQuery) -> Result<Overview, ConsoleError> {
+        let snapshot = self.visible()?;
+        Ok(self.overview_of(&snapshot))
     }
 
-    fn home(
+    /// The three lists of tasks come from one snapshot, so that no task is in two of them.
+    async fn home(&self, query: HomeQuery) -> Result<Home, ConsoleError> {
+        let snapshot = self.visible()?;
+        let (attention, left_out) = self.attention_at_start().await?;
+        Ok(Home {
+            overview: self.overview_of(&snapshot),
+            attention,
+            left_out,
+            active: self.task_page(&snapshot, TaskScope::Active, query.active),
+            unreachable: self.task_page(&snapshot, TaskScope::Unreachable, query.unreachable),
+            completed: self.task_page(&snapshot, TaskScope::Completed, query.completed),
+        })
+    }
+
+    pub(crate) async fn tasks(&self, query: TasksQuery) -> Result<Page<TaskRow>, ConsoleError> {
+        let snapshot = self.visible()?;
+        Ok(self.task_page(&snapshot, query.scope, query.list))
+    }
+
+    pub(crate) async fn agents(&self, query: AgentsQuery) -> Result<Page<AgentRow>, ConsoleError> {
+        let snapshot = self.visible()?;
+        let mut agents = rows::agents(&snapshot);
+        if let Some(usage) = self.usage.as_ref().filter(|_| self.sees_all_tasks()) {
+            agents.iter_mut().for_each(|row| row.used = usage.used(Key::agent(&row.id)));
+        }
+        Ok(page_of(agents, &query.list))
+    }
+
+    async fn agent(&self, AgentQuery { id }: AgentQuery) -> Result<AgentDetail, ConsoleError> {
+        let snapshot = self.visible()?;
+        let detail = rows::agent(&snapshot, &self.facts, &id).ok_or_else(|| no_agent(&id))?;
+        let attention = self.attention(About::Agent(id), Reader::Page).await?;
+        Ok(AgentDetail { attention, ..detail })
+    }
+
+    async fn frameworks(
         &self,
-        active: ListQuery,
-        unreachable: ListQuery,
-        completed: ListQuery,
-    ) -> BackendFuture<'_, Home> {
-        let home = self.read(|snapshot| {
-            Ok(Home {
-                overview: self.overview_of(snapshot),
-                attention: Default::default(),
-                left_out: Default::default(),
-                active: page_of(rows::tasks(snapshot, TaskScope::Active), &active),
-                unreachable: page_of(rows::tasks(snapshot, TaskScope::Unreachable), &unreachable),
-                completed: page_of(
-                    self.completed(snapshot),
-                    &ordered(TaskScope::Completed, completed),
-                ),
-            })
-        });
-        Box::pin(async move {
-            let (attention, left_out) = self.attention_at_start().await?;
-            Ok(Home { attention, left_out, ..home.await? })
+        FrameworksQuery { list }: FrameworksQuery,
+    ) -> Result<Frameworks, ConsoleError> {
+        let snapshot = self.visible()?;
+        let (active, inactive) =
+            rows::frameworks(&snapshot).into_iter().partition(|row| row.active);
+        Ok(Frameworks {
+            active: page_of(active, &list),
+            inactive: page_of(inactive, &list),
+            completed: page_of(rows::completed_frameworks(&snapshot), &list),
         })
     }
 
-    fn tasks(&self, scope: TaskScope, query: ListQuery) -> BackendFuture<'_, Page<TaskRow>> {
-        self.read(|snapshot| Ok(page_of(self.tasks_of(snapshot, scope), &ordered(scope, query))))
+    async fn framework(&self, query: FrameworkQuery) -> Result<FrameworkDetail, ConsoleError> {
+        let snapshot = self.visible()?;
+        executors::framework(&snapshot, self.completed(&snapshot), &query)
     }
 
-    fn agents(&self, query: ListQuery) -> BackendFuture<'_, Page<AgentRow>> {
-        self.read(|snapshot| {
-            let mut agents = rows::agents(snapshot);
-            if let Some(usage) = self.usage.as_ref().filter(|_| self.sees_all_tasks()) {
-                agents.iter_mut().for_each(|row| row.used = usage.used(Key::agent(&row.id)));
-            }
-            Ok(page_of(agents, &query))
-        })
+    async fn executor(&self, query: ExecutorQuery) -> Result<ExecutorDetail, ConsoleError> {
+        let snapshot = self.visible()?;
+        executors::executor(&snapshot, self.completed(&snapshot), &query)
     }
 
-    fn agent(&self, id: String) -> BackendFuture<'_, AgentDetail> {
-        let detail = self
-            .read(|snapshot| rows::agent(snapshot, &self.facts, &id).ok_or_else(|| no_agent(&id)));
-        Box::pin(async move {
-            let detail = detail.await?;
-            let attention = self.attention(About::Agent(id), Reader::Page).await?;
-            Ok(AgentDetail { attention, ..detail })
-        })
+    async fn maintenance(&self, query: MaintenanceQuery) -> Result<MaintenancePlan, ConsoleError> {
+        let snapshot = self.visible()?;
+        Ok(switches::maintenance(&snapshot, query))
     }
 
-    fn map(&self, query: MapQuery) -> BackendFuture<'_, AgentMap> {
-        Box::pin(self.agent_map(query))
+    pub(crate) async fn roles(&self, query: RolesQuery) -> Result<RoleList, ConsoleError> {
+        let snapshot = self.visible()?;
+        Ok(switches::roles(&snapshot, &query.list, &query.subject))
     }
 
-    fn what_if(&self, query: LossQuery) -> BackendFuture<'_, WhatIf> {
-        Box::pin(self.what_if_lost(query))
+    async fn znode(&self, query: ZnodeQuery) -> Result<ZnodeLookup, ConsoleError> {
+        self.caller.check(Action::Administer, None).map_err(access::refusal)?;
+        super::zookeeper::answer(self.facts.masters.as_ref(), query).await
     }
 
-    fn possible_offers(&self, framework: String, role: String) -> BackendFuture<'_, Vec<u8>> {
-        self.read(|snapshot| what_if::possible_offers(snapshot, &framework, &role))
-    }
-
-    fn framework(&self, query: FrameworkQuery) -> BackendFuture<'_, FrameworkDetail> {
-        self.read(|snapshot| executors::framework(snapshot, self.completed(snapshot), &query))
-    }
-
-    fn executor(&self, query: ExecutorQuery) -> BackendFuture<'_, ExecutorDetail> {
-        self.read(|snapshot| executors::executor(snapshot, self.completed(snapshot), &query))
-    }
-
-    fn maintenance(&self, query: MaintenanceQuery) -> BackendFuture<'_, MaintenancePlan> {
-        self.read(|snapshot| Ok(switches::maintenance(snapshot, query)))
-    }
-
-    fn roles(&self, query: ListQuery, subject: String) -> BackendFuture<'_, RoleList> {
-        self.read(|snapshot| Ok(switches::roles(snapshot, &query, &subject)))
-    }
-
-    fn znode(&self, query: ZnodeQuery) -> BackendFuture<'_, ZnodeLookup> {
-        Box::pin(async move {
-            self.caller.check(Action::Administer, None).map_err(access::refusal)?;
-            super::zookeeper::answer(self.facts.masters.as_ref(), query).await
-        })
-    }
-
-    fn frameworks(&self, query: ListQuery) -> BackendFuture<'_, Frameworks> {
-        self.read(|snapshot| {
-            let (active, inactive) =
-                rows::frameworks(snapshot).into_iter().partition(|row| row.active);
-            Ok(Frameworks {
-                active: page_of(active, &query),
-                inactive: page_of(inactive, &query),
-                completed: page_of(rows::completed_frameworks(snapshot), &query),
-            })
-        })
+    /// The offers that a framework could get in a role, as protobuf. Marathon makes its forecasts from them.
+    pub(crate) fn possible_offers(
+        &self,
+        framework: &str,
+        role: &str,
+    ) -> Result<Vec<u8>, ConsoleError> {
+        let snapshot = self.visible()?;
+        what_if::possible_offers(&snapshot, framework, role)
     }
 }
 

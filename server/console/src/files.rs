@@ -6,7 +6,7 @@ use kit::backend::{BackendFuture, ConsoleError};
 use observe::sandboxes::{AgentHttp, DownloadRequest};
 use web::files::LinesRequest;
 
-/// Reads from sandboxes that no page makes itself. Separate from the backend traits, because `kit` lacks their types.
+/// Requests for sandboxes that no page makes itself. They are no reads, because `console_data` lacks their types.
 pub trait Download: Send + Sync + 'static {
     /// Returns the file as a response.
     fn download(&self, request: DownloadRequest) -> BackendFuture<'_, Response>;

@@ -3,53 +3,39 @@
 //! The Mesos master answers for agents and tasks, and Marathon for everything else. Each asks the other, and makes do
 //! with what it knows itself if no answer comes.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::RawQuery;
 use axum::http::{Request, StatusCode};
-use axum::routing::get;
-use axum::{Extension, Router};
 use bytes::Bytes;
-use console_data::{Closeness, FindQuery, FindResults, Pattern};
-use kit::backend::{BackendFuture, ConsoleError};
+use console_data::{Closeness, FindQuery, FindResults, Pattern, Read, ReadUrl};
 use marathon_core::access::Scope;
 use model::PathId;
 use observe::attention::Peer;
 use tokio::time::timeout;
 
-use crate::api;
-
-/// Where the leaders ask each other. It is no parameter of `/find`, because a leader that did not know it would ask back.
-const OWN_PATH: &str = "/ui/api/v1/find/own";
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// A console's search, among what the caller may see.
-pub trait Find: Send + Sync + 'static {
-    /// The kinds that this leader answers for.
-    fn find_own(&self, query: &FindQuery) -> Result<FindResults, ConsoleError>;
-    /// All kinds.
-    fn find(&self, query: FindQuery) -> BackendFuture<'_, FindResults>;
-}
+/// The search with which the leaders ask each other. It is no parameter of `/find`, because a leader that did not know
+/// it would ask back.
+pub(crate) struct OwnFindQuery(pub(crate) FindQuery);
 
-pub(crate) fn routes() -> Router {
-    let route = |is_own: bool| {
-        get(move |backend: Extension<Arc<dyn Find>>, RawQuery(query): RawQuery| async move {
-            match FindQuery::from_query(&query.unwrap_or_default()) {
-                Ok(query) if is_own => api::reply(backend.find_own(&query)),
-                Ok(query) => api::reply(backend.find(query).await),
-                Err(message) => api::refusal(&ConsoleError::Refused { message }),
-            }
-        })
-    };
-    Router::new().route("/ui/api/v1/find", route(false)).route(OWN_PATH, route(true))
+impl Read for OwnFindQuery {
+    const PATH: &str = "/ui/api/v1/find/own";
+    type Answer = FindResults;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        FindQuery::parse(url).map(Self)
+    }
+
+    fn to_query(&self) -> String {
+        self.0.to_query()
+    }
 }
 
 /// Asks with the cluster's own rights, so the answer may hold more than the caller may see.
 pub(crate) async fn ask(peer: Option<&Peer>, query: &FindQuery) -> Option<FindResults> {
     let other = &peer?.other;
-    let request =
-        Request::get(format!("{OWN_PATH}?{}", query.to_query())).body(Bytes::new()).ok()?;
+    let request = Request::get(OwnFindQuery(query.clone()).url()).body(Bytes::new()).ok()?;
     let answer = timeout(PATIENCE, other.send(&(other.address)()?, request)).await;
     let Ok(Ok((StatusCode::OK, body))) = answer else { return None };
     serde_json::from_slice(&body).ok()

@@ -1,7 +1,7 @@
 //! Server side of the two web consoles: pages, assets, `/ui/api/v1` and the event stream.
 //!
 //! This crate builds the routers, which the master and Marathon serve on their own ports. Pages get their data through
-//! the backend traits of `kit`, and nothing here makes decisions about the cluster.
+//! the table in `reads`, and nothing here makes decisions about the cluster.
 #![forbid(unsafe_code)]
 
 mod accounts;
@@ -24,6 +24,7 @@ pub(crate) mod lists;
 mod manual;
 mod masters;
 mod pages;
+mod reads;
 mod request;
 mod roles;
 #[cfg(test)]
@@ -39,14 +40,13 @@ use std::time::Duration;
 
 use app::Bundle;
 use attention::Diagnose;
+use axum::Router;
 use axum::middleware;
 use axum::response::Redirect;
 use axum::routing::get;
-use axum::{Extension, Router};
 use files::Download;
-use find::Find;
-use kit::backend::{AppsBackend, ClusterBackend, FilesBackend, UseBackend};
 use kit::boot::ConsoleKind;
+use reads::Reads;
 use tokio_util::sync::CancellationToken;
 use tower_http::catch_panic::CatchPanicLayer;
 
@@ -115,27 +115,10 @@ pub fn masters(cluster: Option<&coordination::Cluster>) -> Vec<wire::members::Me
     cluster.map(driver::members::describe).filter(|masters| masters.len() > 1).unwrap_or_default()
 }
 
-/// Data source of a console, available to its pages through the Leptos context.
-#[derive(Clone)]
-enum Backend {
-    Cluster(Arc<dyn ClusterBackend>),
-    Apps(Arc<dyn AppsBackend>),
-}
-
-impl Backend {
-    fn files(&self) -> Arc<dyn FilesBackend> {
-        match self {
-            Self::Cluster(backend) => Arc::clone(backend) as Arc<dyn FilesBackend>,
-            Self::Apps(backend) => Arc::clone(backend) as Arc<dyn FilesBackend>,
-        }
-    }
-
-    fn usage(&self) -> Arc<dyn UseBackend> {
-        match self {
-            Self::Cluster(backend) => Arc::clone(backend) as Arc<dyn UseBackend>,
-            Self::Apps(backend) => Arc::clone(backend) as Arc<dyn UseBackend>,
-        }
-    }
+/// The data source of one of the two consoles.
+pub trait Console: Diagnose + Download + ForCaller {
+    /// The reads that this console answers, each with its function.
+    fn reads() -> Reads;
 }
 
 /// Everything that the pages of one console need.
@@ -144,18 +127,21 @@ struct Site {
     kind: ConsoleKind,
     config: ConsoleConfig,
     bundle: Bundle,
+    reads: Arc<Reads>,
 }
 
 /// The cluster console, `/` and `/ui/…`, for port 5050.
-pub fn cluster_router<B>(backend: Arc<B>, changes: Changes, config: ConsoleConfig) -> Router
-where
-    B: ClusterBackend + Diagnose + Download + Find + ForCaller,
-{
+pub fn cluster_router<C: Console>(
+    backend: Arc<C>,
+    changes: Changes,
+    config: ConsoleConfig,
+) -> Router {
     let api = api::cluster_routes();
     let pages = Router::new().route("/", get(pages::page));
     let volumes = config.master.clone().map(volume_use::routes).unwrap_or_default();
-    let router = router(ConsoleKind::Cluster, pages, api, changes, config).merge(volumes);
-    caller::provide(router, backend, |backend| Backend::Cluster(backend))
+    let router =
+        router(ConsoleKind::Cluster, C::reads(), pages, api, changes, config).merge(volumes);
+    caller::provide(router, backend)
 }
 
 /// The application console, `/` (a redirect) and `/ui/…`, for port 8080.
@@ -164,7 +150,7 @@ pub fn apps_router(
     changes: Changes,
     config: ConsoleConfig,
 ) -> Router {
-    let api = api::apps_routes();
+    let api = apps::dry_runs::routes();
     let logs = observe::logs::routes(backend.observer().clone(), config.stop.clone())
         .merge(apps::volume_routes(Arc::clone(&backend)))
         .merge(apps::deployed_routes())
@@ -174,13 +160,15 @@ pub fn apps_router(
     let pages = Router::new()
         .route("/", get(|| async { Redirect::to("/ui/") }))
         .route("/ui/tasks/{task}/executor", get(pages::task_executor))
-        .route("/ui/apps/{*id}", get(pages::app_or_group).layer(Extension(Arc::clone(&backend))));
-    let router = router(ConsoleKind::Apps, pages, api, changes, config).merge(logs);
-    caller::provide(router, backend, |backend| Backend::Apps(backend))
+        .route("/ui/apps/{*id}", get(pages::app_or_group));
+    let router = router(ConsoleKind::Apps, apps::AppsConsole::reads(), pages, api, changes, config)
+        .merge(logs);
+    caller::provide(router, backend)
 }
 
 fn router(
     kind: ConsoleKind,
+    reads: Reads,
     root: Router<Site>,
     api: Router,
     changes: Changes,
@@ -190,8 +178,8 @@ fn router(
     // harmless.
     let _ = any_spawner::Executor::init_tokio();
     let stop = config.stop.clone();
-    let files = api::files_routes().merge(api::download_routes());
-    let site = Site { kind, config, bundle: assets::bundle(kind) };
+    let read_routes = reads.routes();
+    let site = Site { kind, config, bundle: assets::bundle(kind), reads: Arc::new(reads) };
     root.route("/ui", get(pages::page))
         .route("/ui/", get(pages::page))
         .route("/ui/{*path}", get(pages::page))
@@ -205,19 +193,19 @@ fn router(
         )
         .route("/ui/do/{action}", get(pages::page).post(forms::post))
         .route("/ui/api/v1/quorum", get(masters::get))
-        .route("/ui/api/v1/use", get(api::charts))
         .route("/ui/preferences", get(request::preferences))
         .route("/ui/assets/{file}", get(assets::file))
-        .merge(accounts::routes())
+        .merge(read_routes)
         .merge(alerts::routes())
         .merge(badges::routes())
         .with_state(site)
         .nest(
             "/ui/api/v1",
-            api.merge(files).merge(events::routes(changes, stop)).fallback(api::unknown),
+            api.merge(api::download_routes())
+                .merge(events::routes(changes, stop))
+                .fallback(api::unknown),
         )
         .merge(attention::routes())
-        .merge(find::routes())
         .merge(manual::routes())
         .route("/ui/api/{*path}", axum::routing::any(api::unknown))
         .layer(CatchPanicLayer::new())

@@ -4,17 +4,20 @@ mod api;
 mod search;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use axum::extract::{Path, RawQuery};
+use axum::Router;
+use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
+use axum::http::request::Parts;
 use axum::routing::get;
-use axum::{Json, Router};
-use console_data::manual::{ADDRESS, Chapter, FIND_PATH, PATH, PICTURES_PATH};
-use console_data::query_pairs;
-use kit::backend::{BackendFuture, ConsoleError};
-use kit::manual::ManualBackend;
+use console_data::ConsoleError;
+use console_data::manual::{ADDRESS, Chapter, ChapterQuery, Matches, MatchesQuery, PICTURES_PATH};
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, html};
+
+use crate::ConsoleConfig;
+use crate::reads::Source;
 
 /// The name and the Markdown of every page.
 const PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/manual.rs"));
@@ -31,33 +34,34 @@ const ABOUT: &str = concat!(
 
 pub(crate) struct Manual;
 
-impl ManualBackend for Manual {
-    fn chapter(&self, name: String, text: String) -> BackendFuture<'_, Chapter> {
+impl Source for Manual {
+    fn for_request(_: &ConsoleConfig, _: &Parts) -> Option<Arc<Self>> {
+        Some(Arc::new(Self))
+    }
+}
+
+impl Manual {
+    pub(crate) async fn chapter(
+        &self,
+        ChapterQuery { name, text }: ChapterQuery,
+    ) -> Result<Chapter, ConsoleError> {
         let is_search = name.is_empty() && !text.trim().is_empty();
         let found = if is_search { Some(search::results(&text)) } else { chapter(&name) };
-        let missing = || ConsoleError::NotFound { what: format!("The manual's page `{name}`") };
-        Box::pin(std::future::ready(found.ok_or_else(missing)))
+        found.ok_or_else(|| ConsoleError::NotFound { what: format!("The manual's page `{name}`") })
+    }
+
+    pub(crate) async fn matches(&self, query: MatchesQuery) -> Result<Matches, ConsoleError> {
+        Ok(search::best(&query.text))
     }
 }
 
 pub(crate) fn routes() -> Router {
-    fn value(RawQuery(query): &RawQuery, name: &str) -> String {
-        let found = query_pairs(query.as_deref().unwrap_or_default()).find(|(key, _)| key == name);
-        found.map(|(_, value)| value).unwrap_or_default()
-    }
-    let page = async |query: RawQuery| {
-        crate::api::reply(Manual.chapter(value(&query, "page"), value(&query, "q")).await)
-    };
-    let find = async |query: RawQuery| Json(search::best(&value(&query, "q")));
     let picture = async |Path(name): Path<String>| {
         let kind = if name.ends_with(".svg") { "image/svg+xml" } else { "image/png" };
         let found = PICTURES.iter().find(|(it, _)| *it == name).ok_or(StatusCode::NOT_FOUND);
         found.map(|(_, bytes)| ([(CONTENT_TYPE, kind)], *bytes))
     };
-    Router::new()
-        .route(PATH, get(page))
-        .route(FIND_PATH, get(find))
-        .route(&format!("{PICTURES_PATH}/{{name}}"), get(picture))
+    Router::new().route(&format!("{PICTURES_PATH}/{{name}}"), get(picture))
 }
 
 /// The page `name`, or without one the table of contents.
@@ -165,6 +169,8 @@ fn target(link: &str) -> String {
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+
+    use console_data::query_pairs;
 
     use super::*;
     use crate::tests::{assert_has, cluster, get};

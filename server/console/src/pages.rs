@@ -6,22 +6,20 @@ use app::{Content, Document};
 use apps_kit::urls::AppRoute;
 use axum::extract::{Extension, Path, Request, State};
 use axum::http::header::CONTENT_SECURITY_POLICY;
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method};
 use axum::response::{IntoResponse, Redirect, Response};
-use console_data::{escape, executor_path, query_pairs};
-use kit::backend::{AppsBackend, ClusterBackend, Deadline, FilesBackend};
+use console_data::{SandboxPathQuery, escape, executor_path, query_pairs};
+use kit::backend::Backend;
 use kit::boot::{Boot, ConsoleKind};
 use kit::link::Link;
-use kit::manual::ManualBackend;
 use leptos::nonce::Nonce;
 use leptos::prelude::*;
 use web::auth::Caller;
 
-use super::{
-    Backend, Site, accounts, alerts, api, badges, forms, manual, masters, request, security,
-};
-use crate::ForCaller as _;
+use super::{Site, api, badges, masters, request, security};
 use crate::apps::AppsConsole;
+use crate::reads::{self, PageBackend};
 
 /// Serves any page of the console.
 pub(super) async fn page(State(site): State<Site>, request: Request) -> Response {
@@ -35,7 +33,6 @@ pub(super) async fn app_or_group(
     Extension(console): Extension<Arc<AppsConsole>>,
     request: Request,
 ) -> Response {
-    let console = console.for_caller(&Caller::of(request.extensions()));
     match AppRoute::from_path(request.uri().path()).filter(|it| console.is_group(&it.id)) {
         Some(route) => {
             let search = request.uri().query().unwrap_or_default();
@@ -47,8 +44,6 @@ pub(super) async fn app_or_group(
 
 /// Renders the page at the request's path.
 pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response {
-    let backend = request.extensions().get::<Backend>().cloned();
-    let backend = backend.expect("`caller::provide` wraps every route of a console");
     let is_sign_in = request.uri().path() == wire::accounts::SIGN_IN_PAGE;
     let boot = if is_sign_in {
         // The sign-in page is public, so it must not reveal the form token or the warning about unauthenticated ports.
@@ -59,7 +54,7 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
         let masters = masters::origins(&site, &quorum);
         let caller = Caller::of(request.extensions());
         Boot {
-            deployments: badges::deployments(&site, &backend).await.unwrap_or(0),
+            deployments: badges::deployments(&site, request.extensions()).await.unwrap_or(0),
             alerts: badges::alerts(&site, &caller, badges::PAGE_PATIENCE).await,
             user,
             masters,
@@ -69,28 +64,13 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
     };
     let nonce = security::nonce();
     let policy = security::page_policy(&nonce, &boot.masters);
-    let (bundle, deadline) = (site.bundle.clone(), site.config.deadline);
-    let administers = web::auth::is_administration(request.method(), request.uri().path());
-    let audit = crate::audit::backend(request.extensions()).filter(|_| administers);
-    let accounts = accounts::backend(&site, &request).filter(|_| administers);
-    let secrets = forms::secrets::backend(&site, &request);
-    let alerts = alerts::backend(&site, request.extensions());
+    let bundle = site.bundle.clone();
+    let (head, body) = request.into_parts();
+    let backend: Arc<dyn Backend> = Arc::new(PageBackend { site, request: head.clone() });
+    let request = Request::from_parts(head, body);
     let context = move || {
-        provide_context::<Arc<dyn ManualBackend>>(Arc::new(manual::Manual));
-        provide_if_some(&alerts);
-        provide_if_some(&audit);
-        provide_if_some(&accounts);
-        provide_if_some(&secrets);
         provide_context(Nonce::from_value(nonce.as_str()));
-        provide_context(Deadline(Arc::new(move || Box::pin(tokio::time::sleep(deadline)))));
-        provide_context::<Arc<dyn FilesBackend>>(backend.files());
-        provide_context(backend.usage());
-        match &backend {
-            Backend::Cluster(backend) => {
-                provide_context::<Arc<dyn ClusterBackend>>(Arc::clone(backend))
-            }
-            Backend::Apps(backend) => provide_context::<Arc<dyn AppsBackend>>(Arc::clone(backend)),
-        }
+        provide_context(Arc::clone(&backend));
     };
     let content = content(&request, is_sign_in);
     let document = move || {
@@ -110,12 +90,6 @@ fn content(request: &Request, is_sign_in: bool) -> Content {
     Content::Console { refreshes: has_no_form(request) }
 }
 
-fn provide_if_some<B: ?Sized + Send + Sync + 'static>(backend: &Option<Arc<B>>) {
-    if let Some(backend) = backend {
-        provide_context(Arc::clone(backend));
-    }
-}
-
 /// Whether the page can be refreshed without losing input. This is true if the page was requested with GET and shows no
 /// form.
 fn has_no_form(request: &Request) -> bool {
@@ -129,25 +103,27 @@ fn has_no_form(request: &Request) -> bool {
 
 /// `…/executors/{executor}/browse`: looks up the sandbox and redirects to it.
 pub(super) async fn executor_sandbox(
-    Extension(backend): Extension<Backend>,
+    State(site): State<Site>,
     Path((agent, framework, executor)): Path<(String, String, String)>,
+    request: Parts,
 ) -> Response {
-    to_sandbox(&backend, agent, framework, executor).await
+    to_sandbox(&site, &request, SandboxPathQuery { agent, framework, executor }).await
 }
 
 /// `…/executors/{executor}/tasks/{task}/browse`: redirects to the executor's sandbox, because a task uses the
 /// same sandbox as its executor.
 pub(super) async fn task_sandbox(
-    Extension(backend): Extension<Backend>,
+    State(site): State<Site>,
     Path((agent, framework, executor, _task)): Path<(String, String, String, String)>,
+    request: Parts,
 ) -> Response {
-    to_sandbox(&backend, agent, framework, executor).await
+    to_sandbox(&site, &request, SandboxPathQuery { agent, framework, executor }).await
 }
 
 /// `/ui/tasks/{task}/executor`: redirects to the task's executor in the cluster console.
 pub(super) async fn task_executor(
     State(site): State<Site>,
-    Extension(backend): Extension<Arc<dyn AppsBackend>>,
+    Extension(backend): Extension<Arc<AppsConsole>>,
     Path(task): Path<String>,
     headers: HeaderMap,
 ) -> Response {
@@ -163,13 +139,9 @@ pub(super) async fn task_executor(
     }
 }
 
-async fn to_sandbox(
-    backend: &Backend,
-    agent: String,
-    framework: String,
-    executor: String,
-) -> Response {
-    match backend.files().sandbox(agent.clone(), framework, executor).await {
+async fn to_sandbox(site: &Site, request: &Parts, query: SandboxPathQuery) -> Response {
+    let agent = query.agent.clone();
+    match reads::answer(site, request, query).await {
         Ok(found) => {
             let target =
                 format!("/ui/agents/{}/browse?path={}", escape(&agent), escape(&found.path));

@@ -4,17 +4,17 @@ use std::sync::Arc;
 
 use axum::Extension;
 use axum::response::Response;
-use console_data::{ListQuery, RoleList};
-use kit::backend::ClusterBackend;
+use console_data::{RoleList, RolesQuery};
 use observe_core::attention::roles::Standing;
 
 use crate::api::reply;
+use crate::cluster::ClusterConsole;
 
 /// Below `/ui/api/v1` on the master's port.
 pub(crate) const ROUTE: &str = "/role-standings";
 
-pub(crate) async fn list(backend: Extension<Arc<dyn ClusterBackend>>) -> Response {
-    reply(backend.roles(ListQuery::default(), String::new()).await.map(standings))
+pub(crate) async fn list(backend: Extension<Arc<ClusterConsole>>) -> Response {
+    reply(backend.roles(RolesQuery::default()).await.map(standings))
 }
 
 fn standings(RoleList { rows, quotas, .. }: RoleList) -> Vec<Standing> {

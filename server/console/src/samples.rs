@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use axum::response::IntoResponse;
 use console_data::{
-    AgentCounts, AgentDetail, AgentMatch, AgentRow, AgentState, Amount, ClusterResources,
-    ExecutorDetail, ExecutorQuery, FileEntry, FilePart, FindQuery, FindResults, Folder, Found,
-    FrameworkDetail, FrameworkQuery, FrameworkRow, Frameworks, Home, ListQuery, MaintenancePlan,
-    Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery, TaskCounts, TaskRow, TaskScope,
-    ZnodeLookup, ZnodeQuery,
+    AgentCounts, AgentDetail, AgentMatch, AgentQuery, AgentRow, AgentState, AgentsQuery, Amount,
+    BrowseQuery, ClusterResources, ExecutorDetail, ExecutorQuery, FileEntry, FilePart, FindQuery,
+    FindResults, Folder, FolderQuery, Found, FrameworkDetail, FrameworkQuery, FrameworkRow,
+    Frameworks, FrameworksQuery, Home, HomeQuery, MaintenancePlan, Overview, OverviewQuery, Page,
+    PartQuery, RoleList, RolesQuery, SandboxPath, SandboxPathQuery, SearchQuery, TaskCounts,
+    TaskRow, TaskScope, TasksQuery, ZnodeLookup, ZnodeQuery,
 };
-use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
+use kit::backend::{BackendFuture, ConsoleError};
 use observe::attention::Reader;
 use observe::sandboxes::DownloadRequest;
 use observe_core::attention::About;
@@ -19,7 +20,9 @@ use wire::attention::{Attention, Concern};
 use super::files::{Download, streams};
 use super::lists::page_of;
 use super::zookeeper;
+use crate::Console;
 use crate::attention::Diagnose;
+use crate::reads::{Reads, Route};
 
 /// 2026-11-22T14:02:11Z
 pub(crate) const NOW: u64 = 1_795_356_131_000;
@@ -202,8 +205,34 @@ pub(crate) fn stdout() -> String {
     (1..=40).map(|at| line(at) + "\n").collect()
 }
 
-impl FilesBackend for SampleCluster {
-    fn browse(&self, _agent: String, path: String) -> BackendFuture<'_, Vec<FileEntry>> {
+impl Console for SampleCluster {
+    fn reads() -> Reads {
+        Reads::shared()
+            .add(Self::overview, Route::WithEtag)
+            .add(Self::home, Route::WithEtag)
+            .add(Self::tasks, Route::WithEtag)
+            .add(Self::agents, Route::WithEtag)
+            .add(Self::agent, Route::WithEtag)
+            .add(Self::map, Route::WithEtag)
+            .add(Self::what_if, Route::WithEtag)
+            .add(Self::frameworks, Route::WithEtag)
+            .add(Self::framework, Route::WithEtag)
+            .add(Self::executor, Route::WithEtag)
+            .add(Self::maintenance, Route::WithEtag)
+            .add(Self::roles, Route::WithEtag)
+            .add(Self::znode, Route::WithEtag)
+            .add(Self::charts, Route::Plain)
+            .add(Self::find, Route::Plain)
+            .add(Self::sandbox, Route::Plain)
+            .add(Self::browse, Route::Plain)
+            .add(Self::folder, Route::Plain)
+            .add(Self::file_part, Route::Plain)
+            .add(Self::search_file, Route::Plain)
+    }
+}
+
+impl SampleCluster {
+    fn browse(&self, BrowseQuery { path, .. }: BrowseQuery) -> BackendFuture<'_, Vec<FileEntry>> {
         ready(if path == "/sandbox" {
             let size = stdout().len() as u64;
             Ok(vec![
@@ -216,16 +245,16 @@ impl FilesBackend for SampleCluster {
         })
     }
 
-    fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
+    fn folder(&self, FolderQuery { agent, path, list }: FolderQuery) -> BackendFuture<'_, Folder> {
         Box::pin(async move {
-            let rows = self.browse(agent, path).await?;
-            let (streams, total, size) = (streams(&rows), rows.len() as u64, query.page_size());
+            let rows = self.browse(BrowseQuery { agent, path }).await?;
+            let (streams, total, size) = (streams(&rows), rows.len() as u64, list.page_size());
             let page = Page { rows, total, matching: total, page: 1, size, states: Vec::new() };
             Ok(Folder { page, streams })
         })
     }
 
-    fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {
+    fn file_part(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {
         let text = if query.path.ends_with("stdout") { stdout() } else { String::new() };
         let length = usize::try_from(query.length).unwrap_or(usize::MAX).min(text.len());
         let start = usize::try_from(query.offset).unwrap_or(text.len() - length).min(text.len());
@@ -233,7 +262,7 @@ impl FilesBackend for SampleCluster {
         ready(Ok(FilePart::of(start as u64, bytes, text.len() as u64)))
     }
 
-    fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
+    fn search_file(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
         let text = stdout();
         let offset = usize::try_from(query.offset).unwrap_or(text.len()).min(text.len());
         let found = if query.is_backward {
@@ -247,9 +276,7 @@ impl FilesBackend for SampleCluster {
 
     fn sandbox(
         &self,
-        agent: String,
-        _framework: String,
-        _executor: String,
+        SandboxPathQuery { agent, .. }: SandboxPathQuery,
     ) -> BackendFuture<'_, SandboxPath> {
         ready(if agents().iter().any(|row| row.id == agent) {
             Ok(SandboxPath { path: "/sandbox".to_owned() })
@@ -257,31 +284,22 @@ impl FilesBackend for SampleCluster {
             Err(ConsoleError::NotFound { what: format!("agent `{agent}`") })
         })
     }
-}
-
-impl crate::Find for SampleCluster {
-    fn find_own(&self, query: &FindQuery) -> Result<FindResults, ConsoleError> {
-        let agents = agents().into_iter().filter(|agent| agent.host.contains(&query.text));
-        let agents = agents.map(|agent| AgentMatch { id: agent.id, host: agent.host }).collect();
-        Ok(FindResults { agents, ..FindResults::default() })
-    }
 
     fn find(&self, query: FindQuery) -> BackendFuture<'_, FindResults> {
-        ready(self.find_own(&query))
+        let agents = agents().into_iter().filter(|agent| agent.host.contains(&query.text));
+        let agents = agents.map(|agent| AgentMatch { id: agent.id, host: agent.host }).collect();
+        ready(Ok(FindResults { agents, ..FindResults::default() }))
     }
-}
 
-impl ClusterBackend for SampleCluster {
-    fn overview(&self) -> BackendFuture<'_, Overview> {
+    fn charts(&self, _: console_data::UseQuery) -> BackendFuture<'_, Option<console_data::Charts>> {
+        ready(Ok(None))
+    }
+
+    fn overview(&self, _: OverviewQuery) -> BackendFuture<'_, Overview> {
         ready(Ok(facts()))
     }
 
-    fn home(
-        &self,
-        active_query: ListQuery,
-        unreachable: ListQuery,
-        completed_query: ListQuery,
-    ) -> BackendFuture<'_, Home> {
+    fn home(&self, query: HomeQuery) -> BackendFuture<'_, Home> {
         if self.is_slow {
             return Box::pin(std::future::pending());
         }
@@ -289,26 +307,26 @@ impl ClusterBackend for SampleCluster {
             left_out: Default::default(),
             attention: Attention::default(),
             overview: facts(),
-            active: page_of(active(), &active_query),
-            unreachable: page_of(Vec::new(), &unreachable),
-            completed: page_of(completed(), &completed_query),
+            active: page_of(active(), &query.active),
+            unreachable: page_of(Vec::new(), &query.unreachable),
+            completed: page_of(completed(), &query.completed),
         }))
     }
 
-    fn tasks(&self, scope: TaskScope, query: ListQuery) -> BackendFuture<'_, Page<TaskRow>> {
+    fn tasks(&self, TasksQuery { scope, list }: TasksQuery) -> BackendFuture<'_, Page<TaskRow>> {
         let rows = match scope {
             TaskScope::Active => active(),
             TaskScope::Unreachable => Vec::new(),
             TaskScope::Completed => completed(),
         };
-        ready(Ok(page_of(rows, &query)))
+        ready(Ok(page_of(rows, &list)))
     }
 
-    fn agents(&self, query: ListQuery) -> BackendFuture<'_, Page<AgentRow>> {
-        ready(Ok(page_of(agents(), &query)))
+    fn agents(&self, query: AgentsQuery) -> BackendFuture<'_, Page<AgentRow>> {
+        ready(Ok(page_of(agents(), &query.list)))
     }
 
-    fn agent(&self, id: String) -> BackendFuture<'_, AgentDetail> {
+    fn agent(&self, AgentQuery { id }: AgentQuery) -> BackendFuture<'_, AgentDetail> {
         let found = agents().into_iter().find(|row| row.id == id);
         ready(found.ok_or_else(|| ConsoleError::NotFound { what: format!("agent `{id}`") }).map(
             |agent| AgentDetail {
@@ -335,10 +353,6 @@ impl ClusterBackend for SampleCluster {
         ready(Ok(Default::default()))
     }
 
-    fn possible_offers(&self, _: String, _: String) -> BackendFuture<'_, Vec<u8>> {
-        ready(Ok(Vec::new()))
-    }
-
     fn framework(&self, query: FrameworkQuery) -> BackendFuture<'_, FrameworkDetail> {
         ready(Err(ConsoleError::NotFound { what: query.framework }))
     }
@@ -351,7 +365,7 @@ impl ClusterBackend for SampleCluster {
         ready(Ok(MaintenancePlan::default()))
     }
 
-    fn roles(&self, _: ListQuery, _: String) -> BackendFuture<'_, RoleList> {
+    fn roles(&self, _: RolesQuery) -> BackendFuture<'_, RoleList> {
         ready(Ok(RoleList::default()))
     }
 
@@ -359,8 +373,8 @@ impl ClusterBackend for SampleCluster {
         ready(Ok(zookeeper::look_up(&zookeeper::tests::sample(), &query)))
     }
 
-    fn frameworks(&self, query: ListQuery) -> BackendFuture<'_, Frameworks> {
-        let [active, completed] = [marathon(), spark()].map(|row| page_of(vec![row], &query));
+    fn frameworks(&self, query: FrameworksQuery) -> BackendFuture<'_, Frameworks> {
+        let [active, completed] = [marathon(), spark()].map(|row| page_of(vec![row], &query.list));
         ready(Ok(Frameworks { active, completed, ..Frameworks::default() }))
     }
 }
@@ -372,12 +386,6 @@ impl Diagnose for SampleCluster {
 
     fn own_concerns(&self) -> BackendFuture<'_, Vec<Concern>> {
         Box::pin(async { Ok(Vec::new()) })
-    }
-}
-
-impl kit::backend::UseBackend for SampleCluster {
-    fn charts(&self, _: console_data::UseQuery) -> BackendFuture<'_, Option<console_data::Charts>> {
-        ready(Ok(None))
     }
 }
 

@@ -5,7 +5,6 @@
 #![recursion_limit = "512"]
 
 mod add;
-mod api;
 mod dialog;
 mod fields;
 mod form;

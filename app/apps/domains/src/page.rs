@@ -15,7 +15,7 @@ use wire::domains::PAGE;
 use wire::domains::checks::{BalancerCheck, CertificateCheck};
 
 use crate::i18n::{self, DomainWords};
-use crate::{Form, add, api, dialog, requests, settings, table, way};
+use crate::{Form, add, dialog, requests, settings, table, way};
 
 /// Resolvers, balancers and authorities send no events, so the page asks this often while it waits for one of them.
 const POLL: Duration = Duration::from_secs(1);
@@ -87,8 +87,9 @@ pub fn domains_page() -> AnyView {
         });
         content(Page { live, shown, place, asking })
     };
-    live_page(query, &[Topic::App, Topic::Deployment, Topic::Metrics], api::domains, view)
-        .into_any()
+    // The round is part of the query only so that the page loads again when it changes.
+    let load = |(query, _round): (DomainsQuery, u32)| kit::read(query);
+    live_page(query, &[Topic::App, Topic::Deployment, Topic::Metrics], load, view).into_any()
 }
 
 /// Whether its checks are about to change. A balancer opens its port for HTTPS just after it has got a certificate.

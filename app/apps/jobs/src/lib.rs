@@ -8,7 +8,7 @@ pub mod i18n;
 mod row;
 mod runs;
 
-use console_data::{Page, Topic, escape, unescape};
+use console_data::{JobsQuery, Page, Topic, escape, unescape};
 use kit::boot::Boot;
 use kit::components::{
     Crumb, Crumbs, Find, Icon, ListLinks, Modal, PageTitle, Pager, StateChips, zone_or_utc,
@@ -23,7 +23,7 @@ use wire::jobs::{Job, State};
 
 use crate::i18n::{self as say, JobWords};
 use apps_kit::i18n::AppWords;
-use apps_kit::{api, urls};
+use apps_kit::urls;
 use editor_pages::NewApp;
 use log_pages::i18n as logs;
 
@@ -41,7 +41,8 @@ pub fn JobsPage() -> impl IntoView {
         "" => search.get().trim_start_matches('?').to_owned(),
         id => format!("job={}", escape(id)),
     });
-    live_page(query, &[Topic::App, Topic::Task], api::jobs, move |live| content(live, id))
+    let load = |query| kit::read(JobsQuery { query });
+    live_page(query, &[Topic::App, Topic::Task], load, move |live| content(live, id))
 }
 
 fn content(live: Live<Page<Job>>, id: Memo<String>) -> AnyView {

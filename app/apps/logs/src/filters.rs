@@ -1,6 +1,6 @@
 //! The bar above the lines: search, stream, period, following and download. All but following work without JavaScript.
 
-use console_data::{LogQuery, SINCE_DEPLOYMENT};
+use console_data::{LogQuery, Read as _, SINCE_DEPLOYMENT};
 use kit::boot::Boot;
 use kit::components::Icon;
 use kit::format;

@@ -29,7 +29,6 @@ use self::reader::Reader;
 pub use self::run::{as_text, of_run};
 pub use self::tail::tail;
 use crate::i18n::{self as logs, LogWords};
-use apps_kit::api;
 use apps_kit::urls::{self, AppRoute, Tab};
 
 type Loaded = Result<Page, ConsoleError>;
@@ -68,7 +67,7 @@ impl Logs {
         });
         let load = move || {
             let query = query.get_untracked();
-            let loading = (!query.app.is_empty()).then(|| api::logs(query.clone()));
+            let loading = (!query.app.is_empty()).then(|| kit::read(query.clone()));
             async move { Some((query, loading?.await)) }
         };
         Self { query, first: load_first(load), is_used: StoredValue::new(false) }

@@ -13,7 +13,6 @@ use wire::logs::{Line, LineId, Page};
 
 use super::window::{self, Load};
 use super::{Loaded, place};
-use apps_kit::api;
 
 const TICK: Duration = Duration::from_secs(1);
 /// After so many ticks, agents that did not answer are asked again for all that is shown.
@@ -114,7 +113,7 @@ impl Reader {
         let is_current = move || self.request.try_get_value() == Some(number);
         let request = async move {
             if is_current()
-                && let loaded = api::logs(query.clone()).await
+                && let loaded = kit::read(query.clone()).await
                 && is_current()
             {
                 self.take(

@@ -1,6 +1,6 @@
 //! The lines of one run of a job, between the beginnings and the ends of its attempts.
 
-use console_data::LogQuery;
+use console_data::{LogQuery, Read as _};
 use kit::ansi;
 use kit::components::zone;
 use leptos::prelude::*;

@@ -11,7 +11,7 @@ use wire::logs::Line;
 use super::rows::local;
 use super::{Loaded, member};
 use crate::i18n::LogWords;
-use apps_kit::{api, urls};
+use apps_kit::urls;
 
 const LINES: &str = "8";
 /// Each request asks every agent of the group.
@@ -61,7 +61,7 @@ fn poll(query: StoredValue<LogQuery>, loaded: RwSignal<Option<Loaded>>) {
     let Some(asked) = query.try_get_value() else { return };
     leptos::task::spawn_local(async move {
         if !document().hidden() {
-            loaded.try_set(Some(api::logs(asked.with("limit", LINES)).await));
+            loaded.try_set(Some(kit::read(asked.with("limit", LINES)).await));
         }
         set_timeout(move || poll(query, loaded), PAUSE);
     });

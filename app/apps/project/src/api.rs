@@ -1,34 +1,12 @@
-//! The requests of the page.
+//! The requests that plan and deploy a draft.
 
 use apps_kit::api::{dry_run, exchange};
-use console_data::escape;
-use console_data::project::{
-    Draft, Fates, FolderQuestion, PROPOSAL_PATH, ProjectPage, ProjectQuery, Proposal,
-};
-use kit::api::{FailedChange, Pending};
+use console_data::project::{Draft, FolderQuestion, PROPOSAL_PATH, Proposal};
+use kit::api::FailedChange;
 use serde::de::DeserializeOwned;
 use wire::content::COMPARE_PATH;
 use wire::projects::{PATH, Plan};
 use wire::volumes::{DATA_PARAMETER, DataChoice};
-
-pub(crate) fn page(query: ProjectQuery) -> Pending<Option<ProjectPage>> {
-    #[cfg(feature = "hydrate")]
-    return kit::api::fetch::json(format!("/ui/api/v1/project?{}", query.to_query()));
-    #[cfg(not(feature = "hydrate"))]
-    kit::api::ask::<dyn kit::backend::AppsBackend, _, _>(move |backend| backend.project(query))
-}
-
-pub(crate) fn fates(group: &str, with_volumes: bool) -> Pending<Fates> {
-    let path = format!("/ui/api/v1/project/fates?group={}&volumes={with_volumes}", escape(group));
-    #[cfg(feature = "hydrate")]
-    return kit::api::fetch::json(path);
-    #[cfg(not(feature = "hydrate"))]
-    {
-        // Only the browser asks.
-        drop(path);
-        Box::pin(std::future::ready(Ok(Fates::default())))
-    }
-}
 
 pub(crate) async fn propose(draft: &Draft) -> Result<Proposal, FailedChange> {
     dry_run(PROPOSAL_PATH, &serde_json::to_string(draft).unwrap_or_default()).await

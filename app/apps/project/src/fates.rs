@@ -1,11 +1,10 @@
 //! The part of the dialog Destroy Group that says what happens to each app, job, domain, volume and secret.
 
-use console_data::project::{Fates, PartFate};
+use console_data::project::{Fates, FatesQuery, PartFate};
 use kit::boot::Boot;
 use kit::components::Icon;
 use leptos::prelude::*;
 
-use crate::api;
 use crate::i18n::{self as say, ProjectWords};
 use apps_kit::api::batch::Down;
 
@@ -17,7 +16,7 @@ pub fn fates(group: String, down: RwSignal<Down>, attempts: Signal<usize>) -> An
     let prefix = format!("{group}/");
     Effect::new(move |_| {
         let (wanted, _) = (with_volumes.get(), attempts.get());
-        let loading = api::fates(&group, wanted);
+        let loading = kit::read(FatesQuery { group: group.clone(), with_volumes: wanted });
         leptos::task::spawn_local(async move {
             let loaded = loading.await;
             if with_volumes.try_get_untracked() == Some(wanted) {

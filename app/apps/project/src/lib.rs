@@ -106,7 +106,7 @@ pub fn page(group: String, shared: Shared) -> AnyView {
             }
         }
     };
-    live_page(query, TOPICS, api::page, view).into_any()
+    live_page(query, TOPICS, kit::read, view).into_any()
 }
 
 fn frame(project: Project, live: Live<Option<ProjectPage>>, logs: Logs, shared: Shared) -> AnyView {

@@ -1,5 +1,6 @@
 //! The dialogs that set and delete a secret, or move a variable into one. The secret's value is held only in the text area and in the request.
 
+use console_data::SecretsQuery;
 use kit::boot::{Boot, Lang};
 use kit::components::Modal;
 use kit::viewer;
@@ -124,7 +125,7 @@ fn MoveVariable(app: Memo<App>, variable: String) -> impl IntoView {
     let existing = StoredValue::new(None);
     Effect::new(move |_| {
         leptos::task::spawn_local(async move {
-            existing.try_set_value(secrets::list(()).await.ok());
+            existing.try_set_value(kit::read(SecretsQuery).await.ok());
         });
     });
     let field = NodeRef::<html::Input>::new();

@@ -8,7 +8,7 @@
 
 mod dialog;
 
-use console_data::{ListQuery, Page, Topic};
+use console_data::{ListQuery, Page, SecretsQuery, Topic};
 use kit::components::{CopyButton, Find, Icon, ListLinks, Modal, PageTitle, Pager, TimeAgo};
 use kit::format;
 use kit::i18n::ShellWords;
@@ -20,7 +20,7 @@ use wire::secrets::{List, Summary};
 
 use self::dialog::SecretDialogs;
 use apps_kit::api::batch::parent_of;
-use apps_kit::api::secrets::{self, DELETE, SET};
+use apps_kit::api::secrets::{DELETE, SET};
 use apps_kit::i18n::AppWords;
 use apps_kit::i18n::SecretWords;
 use apps_kit::urls;
@@ -30,7 +30,12 @@ pub use dialog::MoveToSecret;
 /// The list of secrets.
 #[component]
 pub fn SecretsPage() -> impl IntoView {
-    live_page(Memo::new(|_| ()), &[Topic::App, Topic::Deployment], secrets::list, content)
+    live_page(
+        Memo::new(|_| ()),
+        &[Topic::App, Topic::Deployment],
+        |()| kit::read(SecretsQuery),
+        content,
+    )
 }
 
 fn content(live: Live<List>) -> AnyView {

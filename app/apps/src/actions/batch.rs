@@ -2,7 +2,7 @@
 
 mod parts;
 
-use console_data::{AppRow, AppsQuery, GroupRow};
+use console_data::{AppRow, AppsQuery, GroupRow, Read as _};
 use kit::boot::{Boot, Lang};
 use kit::components::{Dialog, FormFields, Modal, Toasts, focus_on};
 use kit::lazy_dialog;

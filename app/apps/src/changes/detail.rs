@@ -1,6 +1,8 @@
 //! The detail page of a change: its outcome, its diffs, and buttons that restore the state before or after it.
 
-use console_data::{AppChange, ChangeList, ChangeRow, ChangesQuery, DefinitionPair, Side, escape};
+use console_data::{
+    AppChange, ChangeList, ChangeRow, ChangesQuery, DefinitionPair, Read as _, Side, escape,
+};
 use kit::boot::Boot;
 use kit::components::{Icon, PageTitle, TimeAgo};
 use kit::live::Live;

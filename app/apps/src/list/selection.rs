@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use console_data::{AppRow, escape, query_pairs};
+use console_data::{AppRow, Read as _, escape, query_pairs};
 use kit::boot::Boot;
 use kit::components::Modal;
 use leptos::ev::MouseEvent;

@@ -1,7 +1,6 @@
-//! Lists persistent volumes, and builds the changes that their forms ask for.
+//! Builds the changes that the forms about persistent volumes ask for.
 
-use console_data::{VolumeList, VolumesQuery, escape};
-use kit::api::Pending;
+use console_data::escape;
 use kit::boot::Lang;
 use wire::volumes::{Create, Give, Move, PATH, Protection, Restore};
 
@@ -37,14 +36,6 @@ pub const REMOVE: &str = "remove-volume";
 /// All forms that [`change`] reads.
 pub const FORMS: [&str; 12] =
     [WIPE, GIVE, DELETE, RESTORE, MOVE, PROTECT, SNAPSHOT, CANCEL, VERIFY, ACCEPT, CREATE, REMOVE];
-
-/// Lists the volumes that the current user may see.
-pub fn list(query: VolumesQuery) -> Pending<VolumeList> {
-    #[cfg(feature = "hydrate")]
-    return kit::api::fetch::json(format!("/ui/api/v1/volumes?{}", query.to_query()));
-    #[cfg(not(feature = "hydrate"))]
-    kit::api::ask::<dyn kit::backend::AppsBackend, _, _>(move |backend| backend.volumes(query))
-}
 
 /// The beginning of an id, which tells the volumes of an app apart.
 pub(crate) fn tag(id: &str) -> &str {

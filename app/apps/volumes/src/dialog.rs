@@ -137,7 +137,7 @@ pub fn DataOfDestroyed(within: Vec<String>) -> impl IntoView {
         text.set(None);
         let query = VolumesQuery { within: within.clone(), ..VolumesQuery::default() };
         leptos::task::spawn_local(async move {
-            text.try_set(match volumes::list(query).await {
+            text.try_set(match kit::read(query).await {
                 Ok(list) => {
                     let kept =
                         (list.held > 0).then(|| say::after_destroy(lang, list.held, list.keep_ms));

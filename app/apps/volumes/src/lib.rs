@@ -29,7 +29,7 @@ use wire::volumes::{State, Volume};
 
 pub use self::dialog::DataOfDestroyed;
 use self::dialog::VolumeDialogs;
-use crate::api::{self as volumes, CANCEL, CREATE, DELETE, GIVE, REMOVE, WIPE, tag};
+use crate::api::{CANCEL, CREATE, DELETE, GIVE, REMOVE, WIPE, tag};
 use crate::i18n::copies::CopyWords;
 use crate::i18n::{self as say, VolumeWords};
 use apps_kit::i18n::AppWords;
@@ -43,7 +43,7 @@ pub fn VolumesPage() -> impl IntoView {
     live_page(
         query,
         &[Topic::App, Topic::Task, Topic::Metrics, Topic::Attention],
-        volumes::list,
+        kit::read,
         content,
     )
 }

@@ -1,6 +1,6 @@
 //! Shows a znode's data, with a switch between JSON, text and hex display.
 
-use console_data::{DataFormat, ZnodeData, ZnodeQuery};
+use console_data::{DataFormat, Read as _, ZnodeData, ZnodeQuery};
 use kit::boot::Boot;
 use kit::components::Icon;
 use leptos::prelude::*;

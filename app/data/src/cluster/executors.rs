@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Amount, FrameworkRow, TaskRow};
 use crate::list::{Page, escape};
+use crate::{Read, ReadUrl};
 
 /// An executor on an agent.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -50,6 +51,28 @@ pub struct ExecutorQuery {
     pub lists: String,
 }
 
+impl Read for ExecutorQuery {
+    const PATH: &str = "/ui/api/v1/agents/{id}/frameworks/{framework}/executors/{executor}";
+    type Answer = ExecutorDetail;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self {
+            agent: url.path.text("id"),
+            framework: url.path.text("framework"),
+            executor: url.path.text("executor"),
+            lists: url.query.to_owned(),
+        })
+    }
+
+    fn to_query(&self) -> String {
+        self.lists.clone()
+    }
+
+    fn to_path(&self) -> String {
+        format!("/ui/api/v1{}", executor_path(&self.agent, &self.framework, &self.executor))
+    }
+}
+
 /// The path of an executor below `/ui` and `/ui/api/v1`.
 pub fn executor_path(agent: &str, framework: &str, executor: &str) -> String {
     format!("{}/executors/{}", framework_path(Some(agent), framework), escape(executor))
@@ -78,6 +101,28 @@ pub struct FrameworkQuery {
     pub framework: String,
     /// The query string with the parameters of the lists; [`FrameworkDetail`] names their prefixes.
     pub lists: String,
+}
+
+impl Read for FrameworkQuery {
+    const PATH: &str = "/ui/api/v1/frameworks/{framework}";
+    const OTHER_PATHS: &[&str] = &["/ui/api/v1/agents/{id}/frameworks/{framework}"];
+    type Answer = FrameworkDetail;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self {
+            agent: url.path.get("id").map(str::to_owned),
+            framework: url.path.text("framework"),
+            lists: url.query.to_owned(),
+        })
+    }
+
+    fn to_query(&self) -> String {
+        self.lists.clone()
+    }
+
+    fn to_path(&self) -> String {
+        format!("/ui/api/v1{}", framework_path(self.agent.as_deref(), &self.framework))
+    }
 }
 
 /// The path of a framework, or of its part on one agent, below `/ui` and `/ui/api/v1`.

@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::Amount;
-use crate::Zone;
-use crate::list::{ListQuery, PageNumbers, escape, query_pairs};
+use crate::list::{ListQuery, PageNumbers};
+use crate::params::QueryBuilder;
+use crate::{Params, Read, ReadUrl, Zone};
 
 /// A day in milliseconds.
 pub const DAY: u64 = 86_400_000;
@@ -126,24 +127,32 @@ pub struct MaintenanceQuery {
 impl MaintenanceQuery {
     /// Parses a query string.
     pub fn from_query(query: &str) -> Self {
-        let value =
-            |name: &str| query_pairs(query).find(|(key, _)| key == name).map(|(_, value)| value);
-        let from = value("from").and_then(|day| day.parse().ok());
+        let params = Params::parse(query);
         Self {
             list: ListQuery::from_query(query, ""),
-            from,
-            zone: value("zone").and_then(|it| Zone::parse(&it)).unwrap_or_default(),
-            subject: value("subject").unwrap_or_default(),
+            from: params.get("from").and_then(|day| day.parse().ok()),
+            zone: params.get("zone").and_then(Zone::parse).unwrap_or_default(),
+            subject: params.text("subject"),
         }
     }
+}
 
-    /// Formats the request as a query string without `?`.
-    pub fn to_query(&self) -> String {
-        let from = self
-            .from
-            .map(|day| format!("&from={day}&zone={}", self.zone.minutes_east()))
-            .unwrap_or_default();
-        format!("{}&subject={}{from}", self.list.to_query(""), escape(&self.subject))
+impl Read for MaintenanceQuery {
+    const PATH: &str = "/ui/api/v1/maintenance";
+    type Answer = MaintenancePlan;
+
+    fn parse(url: &ReadUrl<'_>) -> Result<Self, String> {
+        Ok(Self::from_query(url.query))
+    }
+
+    fn to_query(&self) -> String {
+        let query =
+            QueryBuilder::new().append(&self.list.to_query("")).with("subject", &self.subject);
+        let Some(day) = self.from else { return query.finish() };
+        query
+            .with("from", &day.to_string())
+            .with("zone", &self.zone.minutes_east().to_string())
+            .finish()
     }
 }
 

@@ -22,16 +22,27 @@ thread_local! {
 
 /// Loads JSON from `path`. On failure, returns the [`ConsoleError`] in the body, or one based on the HTTP status.
 pub fn json<T: DeserializeOwned + Send + 'static>(path: String) -> Pending<T> {
+    // This is compiled once for each type, so all that does not depend on the type is in functions of its own.
+    let loading = successful_body(path.clone());
+    Box::pin(async move {
+        let body = loading.await?;
+        wire::lean::from_str(&body).map_err(|error| unexpected_reply(&path, &error))
+    })
+}
+
+fn successful_body(path: String) -> Pending<String> {
     Box::pin(SendWrapper::new(async move {
         let (status, body) = text(&path).await.map_err(|reason| offline(&reason))?;
         if (200..300).contains(&status) {
-            return wire::lean::from_str(&body).map_err(|error| ConsoleError::Unavailable {
-                reason: format!("unexpected reply from {path}: {error}"),
-            });
+            return Ok(body);
         }
         Err(wire::lean::from_str(&body)
             .unwrap_or_else(|_| FailedChange::from_body(status, &body).into()))
     }))
+}
+
+fn unexpected_reply(path: &str, error: &serde_json::Error) -> ConsoleError {
+    ConsoleError::Unavailable { reason: format!("unexpected reply from {path}: {error}") }
 }
 
 /// Loads a number; `None` for any other answer. Unlike [`json`], this adds no reader to the start page.

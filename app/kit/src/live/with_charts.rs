@@ -4,7 +4,7 @@ use console_data::{Charts, Topic, UseOf, UsePeriod, UseQuery};
 use leptos::prelude::*;
 
 use super::{Live, Stream, keep_updated, load_first, render};
-use crate::api::{self, Pending};
+use crate::api::Pending;
 use crate::boot::Boot;
 use crate::components::{Modal, Skeleton};
 
@@ -36,7 +36,7 @@ where
     let changes = Stream::here().changes(topics);
     let measured = Stream::here().changes(&[Topic::Metrics, Topic::Deployment]);
     let first = load_first(move || load(query.get_untracked()));
-    let first_charts = load_first(move || api::charts(wanted.get_untracked()));
+    let first_charts = load_first(move || load_charts(wanted.get_untracked()));
     view! {
         <Suspense fallback=Skeleton>
             {move || {
@@ -45,12 +45,20 @@ where
                     let (data, charts) = (first.await, first_charts.await);
                     let (live, charts) = (Live::new(data), Live::new(charts));
                     keep_updated(live, query, changes, load);
-                    keep_updated(charts, wanted, measured, api::charts);
+                    keep_updated(charts, wanted, measured, load_charts);
                     let charts = shown(charts, wanted);
                     render(live, move |live| view(live, charts))
                 })
             }}
         </Suspense>
+    }
+}
+
+/// Loads the charts of a page, if it has any.
+fn load_charts(query: Option<UseQuery>) -> Pending<Option<Charts>> {
+    match query {
+        Some(query) => crate::read(query),
+        None => Box::pin(std::future::ready(Ok(None))),
     }
 }
 

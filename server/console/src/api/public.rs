@@ -10,18 +10,16 @@ use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
-use console_data::domains::DomainsQuery;
-use console_data::{AppQuery, AppsQuery, FitQuery, escape};
-use kit::backend::{AppsBackend, ConsoleError};
+use console_data::{AppQuery, AppsQuery, ConsoleError, JobsQuery, escape};
 use observe::sandboxes::DownloadRequest;
 use serde::Serialize;
 use wire::status;
 
-use super::{public_refusal, review};
-use crate::apps::find_sandbox;
+use super::public_refusal;
+use crate::apps::{AppsConsole, dry_runs, find_sandbox};
 use crate::files::Download;
 
-type Backend = Extension<Arc<dyn AppsBackend>>;
+type Backend = Extension<Arc<AppsConsole>>;
 
 pub(crate) fn routes() -> Router {
     let apps = |backend: Backend, RawQuery(query): RawQuery| async move {
@@ -33,25 +31,19 @@ pub(crate) fn routes() -> Router {
         reply(backend.app(query).await.and_then(|found| found.ok_or(unknown)))
     };
     let jobs = |backend: Backend, RawQuery(query): RawQuery| async move {
-        reply(backend.jobs(query.unwrap_or_default()).await)
-    };
-    let domains = |backend: Backend, RawQuery(query): RawQuery| async move {
-        reply(backend.domains(DomainsQuery::from_query(&query.unwrap_or_default())).await)
+        reply(backend.jobs(JobsQuery { query: query.unwrap_or_default() }).await)
     };
     let review = |backend: Backend, RawQuery(query): RawQuery, body: Bytes| async move {
-        review(&**backend, query.as_deref(), body).await.unwrap_or_else(|it| public_refusal(&it))
+        let answer = dry_runs::review(&backend, &query.unwrap_or_default(), &body);
+        answer.unwrap_or_else(|error| public_refusal(&error))
     };
     let fit = |backend: Backend, RawQuery(query): RawQuery, body: Bytes| async move {
-        match FitQuery::from_query(&query.unwrap_or_default()) {
-            Ok(query) => reply(backend.fit(query, body.into()).await),
-            Err(message) => public_refusal(&ConsoleError::Refused { message }),
-        }
+        reply(dry_runs::fit(&backend, &query.unwrap_or_default(), &body).await)
     };
     Router::new()
         .route(status::APPS_PATH, get(apps))
         .route(status::APP_PATH, get(app))
         .route(status::JOBS_PATH, get(jobs))
-        .route(wire::domains::PATH, get(domains))
         .route(status::REVIEW_PATH, post(review))
         .route(status::FIT_PATH, post(fit))
         .route(&format!("{}/{{task}}/download/{{file}}", status::TASKS_PATH), get(locate))
@@ -63,7 +55,7 @@ fn reply<T: Serialize>(result: Result<T, ConsoleError>) -> Response {
 }
 
 async fn locate(backend: Backend, Path((task, file)): Path<(String, String)>) -> Response {
-    match find_sandbox(&**backend, task).await {
+    match find_sandbox(&backend, task).await {
         Ok((agent, sandbox)) => {
             let (agent, path) = (escape(&agent), escape(&format!("{sandbox}/{file}")));
             Redirect::to(&format!("/ekiden/v1/agents/{agent}/files/download?path={path}"))

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use console_data::{
     ActionRow, AppChange, AppStatus, ChangeKind, ChangeRow, ChangeState, DeploymentList,
-    DeploymentRow, DeploymentsQuery, EndedDeployment, Operation,
+    DeploymentRow, DeploymentsQuery, EndedDeployment, Operation, Read as _,
 };
 use marathon_core::access::Scope;
 use marathon_core::deployment::{Action, ActionKind, Deployment, Intent};

@@ -1,6 +1,6 @@
 //! Details of one application, limited to the requested part of its page.
 
-use console_data::{AppDetail, AppPart, AppQuery, ListQuery, VersionRow};
+use console_data::{AppDetail, AppPart, AppQuery, ListQuery, Read as _, VersionRow};
 use marathon_core::{DeploymentId, Snapshot, render};
 use model::{AppId, Instant};
 use wire::marathon::QueueItem;

@@ -1,49 +1,52 @@
 //! Marathon's half of the search: apps, groups, jobs, domains, volumes and the names of secrets.
 
 use console_data::{Closeness, FindQuery, FindResults, TaskMatch, VolumeMatch};
-use kit::backend::{BackendFuture, ConsoleError};
+use kit::backend::ConsoleError;
 use marathon_core::Snapshot;
 use marathon_core::document::Collection;
 use model::PathId;
 use web::auth::policy::Action;
 
 use super::AppsConsole;
-use crate::find::{Find, ask, best, best_ids, within};
+use crate::find::{OwnFindQuery, ask, best, best_ids, within};
 
 /// A shorter beginning of an id matches by chance.
 const MIN_ID_PART: usize = 6;
 
-impl Find for AppsConsole {
-    fn find_own(&self, query: &FindQuery) -> Result<FindResults, ConsoleError> {
+impl AppsConsole {
+    /// Searches the kinds of objects that this leader answers for.
+    pub(super) async fn find_own(
+        &self,
+        OwnFindQuery(query): OwnFindQuery,
+    ) -> Result<FindResults, ConsoleError> {
         let ((snapshot, _), mut found) = (self.state()?, FindResults::default());
         let groups = snapshot.tree.groups_within(&PathId::root()).map(|(id, _)| id);
         let groups = groups.filter(|id| !id.is_root()).map(PathId::as_str);
-        (found.groups, found.more.groups) = best_ids(query, groups);
+        (found.groups, found.more.groups) = best_ids(&query, groups);
         (found.jobs, found.more.jobs) =
-            best_ids(query, snapshot.jobs.jobs.keys().map(PathId::as_str));
-        (found.apps, found.more.apps) = best_ids(query, snapshot.apps.keys().map(PathId::as_str));
+            best_ids(&query, snapshot.jobs.jobs.keys().map(PathId::as_str));
+        (found.apps, found.more.apps) = best_ids(&query, snapshot.apps.keys().map(PathId::as_str));
         let secrets = snapshot.documents_in(Collection::Secrets).map(|(path, _)| path);
-        (found.secrets, found.more.secrets) = best_ids(query, secrets);
-        (found.volumes, found.more.volumes) = volumes(&snapshot, query);
-        (found.domains, found.more.domains) = domains(&snapshot, query);
+        (found.secrets, found.more.secrets) = best_ids(&query, secrets);
+        (found.volumes, found.more.volumes) = volumes(&snapshot, &query);
+        (found.domains, found.more.domains) = domains(&snapshot, &query);
         Ok(found)
     }
 
-    fn find(&self, query: FindQuery) -> BackendFuture<'_, FindResults> {
-        Box::pin(async move {
-            let mut found = self.find_own(&query)?;
-            let theirs = ask(self.observer.mesos.as_ref(), &query).await;
-            if let Some(theirs) = &theirs {
-                (found.agents, found.more.agents) = (theirs.agents.clone(), theirs.more.agents);
-            }
-            let sees_all = self.observer.caller.may_on_all(Action::ViewFramework)
-                && self.observer.caller.may_on_all_tasks(Action::ViewTask);
-            (found.tasks, found.more.tasks) = match theirs.filter(|_| sees_all) {
-                Some(theirs) => (theirs.tasks, theirs.more.tasks),
-                None => instances(&self.state()?.0, &query),
-            };
-            Ok(found)
-        })
+    /// Searches all kinds, with the help of the other leader.
+    pub(super) async fn find(&self, query: FindQuery) -> Result<FindResults, ConsoleError> {
+        let mut found = self.find_own(OwnFindQuery(query.clone())).await?;
+        let theirs = ask(self.observer.mesos.as_ref(), &query).await;
+        if let Some(theirs) = &theirs {
+            (found.agents, found.more.agents) = (theirs.agents.clone(), theirs.more.agents);
+        }
+        let sees_all = self.observer.caller.may_on_all(Action::ViewFramework)
+            && self.observer.caller.may_on_all_tasks(Action::ViewTask);
+        (found.tasks, found.more.tasks) = match theirs.filter(|_| sees_all) {
+            Some(theirs) => (theirs.tasks, theirs.more.tasks),
+            None => instances(&self.state()?.0, &query),
+        };
+        Ok(found)
     }
 }
 

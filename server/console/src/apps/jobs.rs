@@ -32,7 +32,7 @@ pub(super) fn page(state: &Snapshot, query: &str, caller: &Caller) -> Page<json:
 }
 
 /// The next runs of the schedule in the form; `None` while it is not valid. `after` stands for the present time.
-pub(crate) fn upcoming(query: &Query) -> Option<Vec<String>> {
+pub(super) fn upcoming(query: &Query) -> Option<Vec<String>> {
     let [cron, timezone] = ["cron", "timezone"]
         .map(|name| query.get(name).filter(|it| !it.is_empty()).map(str::to_owned));
     let schedule =

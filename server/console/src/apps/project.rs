@@ -19,7 +19,7 @@ use console_data::project::{
 use console_data::{
     AppList, AppsQuery, GroupRow, ListQuery, MAX_PAGE_SIZE, VolumeList, VolumesQuery,
 };
-use kit::backend::{AppsBackend as _, ConsoleError};
+use kit::backend::ConsoleError;
 use marathon_core::Snapshot;
 use marathon_core::document::Collection;
 use model::{Instant, PathId};

@@ -2,7 +2,7 @@
 
 use console_data::{
     ChangeKind, ChangeList, ChangeRow, ChangeState, ChangedGroup, ChangesQuery, DefinitionPair,
-    Operation, Side,
+    Operation, Read as _, Side,
 };
 use kit::backend::ConsoleError;
 use marathon_core::Snapshot;

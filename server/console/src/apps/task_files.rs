@@ -6,12 +6,12 @@ use axum::Router;
 use axum::extract::{Extension, Path};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::get;
-use console_data::escape;
-use kit::backend::{AppsBackend, ConsoleError, LogLocation};
+use console_data::{ConsoleError, LogLocation, SandboxPathQuery, escape};
 
+use super::AppsConsole;
 use crate::api::refusal;
 
-type Backend = Extension<Arc<dyn AppsBackend>>;
+type Backend = Extension<Arc<AppsConsole>>;
 
 /// `/ui/tasks/{task}/…`: redirects to the sandbox, to one of its files, or to a download.
 pub(crate) fn routes() -> Router {
@@ -22,14 +22,14 @@ pub(crate) fn routes() -> Router {
 }
 
 async fn sandbox(Extension(backend): Backend, Path(task): Path<String>) -> Response {
-    redirect(&*backend, task, |agent, path| {
+    redirect(&backend, task, |agent, path| {
         format!("/ui/agents/{}/browse?path={}", escape(agent), escape(path))
     })
     .await
 }
 
 async fn view(Extension(backend): Backend, Path((task, file)): Path<(String, String)>) -> Response {
-    redirect(&*backend, task, |agent, path| {
+    redirect(&backend, task, |agent, path| {
         format!("/ui/agents/{}/browse?path={}&file={}", escape(agent), escape(path), escape(&file))
     })
     .await
@@ -39,7 +39,7 @@ async fn download(
     Extension(backend): Backend,
     Path((task, file)): Path<(String, String)>,
 ) -> Response {
-    redirect(&*backend, task, |agent, path| {
+    redirect(&backend, task, |agent, path| {
         let file = format!("{path}/{file}");
         format!("/ui/api/v1/agents/{}/files/download?path={}", escape(agent), escape(&file))
     })
@@ -47,7 +47,7 @@ async fn download(
 }
 
 async fn redirect(
-    backend: &dyn AppsBackend,
+    backend: &AppsConsole,
     task: String,
     target: impl FnOnce(&str, &str) -> String,
 ) -> Response {
@@ -59,10 +59,11 @@ async fn redirect(
 
 /// The agent of a task, and the path of its sandbox there.
 pub(crate) async fn find(
-    backend: &dyn AppsBackend,
+    backend: &AppsConsole,
     task: String,
 ) -> Result<(String, String), ConsoleError> {
     let LogLocation { agent, framework, executor } = backend.log_location(task).await?;
-    let found = backend.sandbox(agent.clone(), framework, executor).await?;
+    let found =
+        backend.sandbox(SandboxPathQuery { agent: agent.clone(), framework, executor }).await?;
     Ok((agent, found.path))
 }

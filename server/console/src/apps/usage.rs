@@ -1,7 +1,7 @@
 //! The charts of an app or an instance, and the use of the rows of the lists.
 
 use console_data::{Charts, MarkedEvent, TimelineEntry, UseOf, UseQuery, Used};
-use kit::backend::{BackendFuture, ConsoleError, UseBackend};
+use kit::backend::ConsoleError;
 use marathon_core::Snapshot;
 use marathon_core::instance::Instance;
 use marathon_core::run_spec::{Limit, RunSpec};
@@ -43,56 +43,50 @@ impl AppsConsole {
     pub(super) fn row_use<'a>(&'a self, snapshot: &'a Snapshot) -> RowUse<'a> {
         RowUse(self.usage.as_ref().zip(snapshot.framework.as_ref().map(|it| it.as_str())))
     }
-}
 
-impl UseBackend for AppsConsole {
-    fn charts(&self, query: UseQuery) -> BackendFuture<'_, Option<Charts>> {
-        Box::pin(async move {
-            let (snapshot, _) = self.state()?;
-            let (name, task) = match &query.of {
-                UseOf::App(app) => (app, None),
-                UseOf::Task { app, task } => (app, Some(task.as_str())),
-                UseOf::Cluster | UseOf::Agent(_) | UseOf::Executor { .. } => {
-                    let message =
-                        "give `app`; the use of the cluster and its agents is on the master's port";
-                    return Err(ConsoleError::Refused { message: message.to_owned() });
-                }
-            };
-            let app = AppId::parse(name).ok().and_then(|id| snapshot.apps.get(&id));
-            let app =
-                app.ok_or_else(|| ConsoleError::NotFound { what: format!("app `{name}`") })?;
-            let spec = &app.definition.spec;
-            let owner = |task| app_of(&instance_of(&TaskId::named(task)?)?.0);
-            if let Some(task) = task.filter(|task| owner(task).as_ref() != Some(spec.id())) {
-                return Err(ConsoleError::NotFound { what: format!("task `{task}` of `{name}`") });
+    pub(crate) async fn charts(&self, query: UseQuery) -> Result<Option<Charts>, ConsoleError> {
+        let (snapshot, _) = self.state()?;
+        let (name, task) = match &query.of {
+            UseOf::App(app) => (app, None),
+            UseOf::Task { app, task } => (app, Some(task.as_str())),
+            UseOf::Cluster | UseOf::Agent(_) | UseOf::Executor { .. } => {
+                let message =
+                    "give `app`; the use of the cluster and its agents is on the master's port";
+                return Err(ConsoleError::Refused { message: message.to_owned() });
             }
-            let Some((usage, framework)) = self.row_use(&snapshot).0 else { return Ok(None) };
-            let entries = timeline::of_app(&snapshot, self.observer.history.as_ref(), spec.id())
-                .await
-                .entries;
-            let events = entries.into_iter().filter_map(|entry| event(entry, task)).collect();
-            let (key, asked) = match task {
-                Some(task) => (Key::instance(framework, task), None),
-                // The sum of a pod does not tell which container should change.
-                None => {
-                    (Key::app(framework, spec.id().as_str()), (!spec.is_pod()).then(|| asked(spec)))
-                }
-            };
-            let is_whole_app = task.is_none();
-            let sides = sides(&snapshot, app, framework).filter(|_| is_whole_app);
-            let mut charts = usage.charts(Request { query, key, events, asked }).await;
-            if let Some(sides) = sides {
-                usage
-                    .compare(&mut charts, millis(app.definition.info.last_config_change_at), sides)
-                    .await;
+        };
+        let app = AppId::parse(name).ok().and_then(|id| snapshot.apps.get(&id));
+        let app = app.ok_or_else(|| ConsoleError::NotFound { what: format!("app `{name}`") })?;
+        let spec = &app.definition.spec;
+        let owner = |task| app_of(&instance_of(&TaskId::named(task)?)?.0);
+        if let Some(task) = task.filter(|task| owner(task).as_ref() != Some(spec.id())) {
+            return Err(ConsoleError::NotFound { what: format!("task `{task}` of `{name}`") });
+        }
+        let Some((usage, framework)) = self.row_use(&snapshot).0 else { return Ok(None) };
+        let entries =
+            timeline::of_app(&snapshot, self.observer.history.as_ref(), spec.id()).await.entries;
+        let events = entries.into_iter().filter_map(|entry| event(entry, task)).collect();
+        let (key, asked) = match task {
+            Some(task) => (Key::instance(framework, task), None),
+            // The sum of a pod does not tell which container should change.
+            None => {
+                (Key::app(framework, spec.id().as_str()), (!spec.is_pod()).then(|| asked(spec)))
             }
-            if let Some(traffic) = self.traffic.as_ref().filter(|_| is_whole_app) {
-                let is_balanced =
-                    self.addresses(&snapshot, spec.id()).is_some_and(|it| it.is_balanced());
-                traffic.add_to(&mut charts, spec.id().as_str(), is_balanced).await;
-            }
-            Ok(Some(charts))
-        })
+        };
+        let is_whole_app = task.is_none();
+        let sides = sides(&snapshot, app, framework).filter(|_| is_whole_app);
+        let mut charts = usage.charts(Request { query, key, events, asked }).await;
+        if let Some(sides) = sides {
+            usage
+                .compare(&mut charts, millis(app.definition.info.last_config_change_at), sides)
+                .await;
+        }
+        if let Some(traffic) = self.traffic.as_ref().filter(|_| is_whole_app) {
+            let is_balanced =
+                self.addresses(&snapshot, spec.id()).is_some_and(|it| it.is_balanced());
+            traffic.add_to(&mut charts, spec.id().as_str(), is_balanced).await;
+        }
+        Ok(Some(charts))
     }
 }
 

@@ -84,8 +84,7 @@ pub(super) fn refusal(forbidden: Forbidden) -> ConsoleError {
 
 #[cfg(test)]
 mod tests {
-    use console_data::{ListQuery, TaskScope, ZnodeQuery};
-    use kit::backend::ClusterBackend as _;
+    use console_data::{TasksQuery, ZnodeQuery};
     use tokio::sync::watch;
     use web::auth::Role;
     use web::auth::policy::samples::{denied, deployer, user};
@@ -109,7 +108,7 @@ mod tests {
         ] {
             let console = Arc::clone(&shared).for_caller(&caller);
             let found = [
-                console.tasks(TaskScope::Active, ListQuery::default()).await.unwrap().total == 1,
+                console.tasks(TasksQuery::default()).await.unwrap().total == 1,
                 console.files_of("m-S0", &format!("{runs}/latest/stdout")).is_ok(),
                 console.files_of("m-S0", &format!("{runs}/forgotten/stdout")).is_ok(),
                 console.files_of("m-S0", "/slave/log").is_ok(),

@@ -6,44 +6,41 @@ use console_data::{
     AgentMatch, FindQuery, FindResults, MoreMatches, TaskMatch, app_of_task, executor_path,
     shortened,
 };
-use kit::backend::{BackendFuture, ConsoleError};
+use kit::backend::ConsoleError;
 use master_core::{Snapshot, Task};
 use web::auth::policy::Action;
 
 use super::{ClusterConsole, rows};
-use crate::find::{Find, ask, best, best_ids};
+use crate::find::{OwnFindQuery, ask, best, best_ids};
 
-impl Find for ClusterConsole {
-    fn find_own(&self, query: &FindQuery) -> Result<FindResults, ConsoleError> {
+impl ClusterConsole {
+    /// Searches the kinds of objects that this leader answers for.
+    pub(super) async fn find_own(
+        &self,
+        OwnFindQuery(query): OwnFindQuery,
+    ) -> Result<FindResults, ConsoleError> {
         let (snapshot, mut found) = (self.visible()?, FindResults::default());
-        (found.agents, found.more.agents) = agents(&snapshot, query);
-        (found.tasks, found.more.tasks) = tasks(&snapshot, query);
+        (found.agents, found.more.agents) = agents(&snapshot, &query);
+        (found.tasks, found.more.tasks) = tasks(&snapshot, &query);
         Ok(found)
     }
 
-    fn find(&self, query: FindQuery) -> BackendFuture<'_, FindResults> {
-        Box::pin(async move {
-            let mut found = self.find_own(&query)?;
-            if let Some(theirs) = self.ask_marathon(&query).await {
-                let more = MoreMatches {
-                    agents: found.more.agents,
-                    tasks: found.more.tasks,
-                    ..theirs.more
-                };
-                found = FindResults { agents: found.agents, tasks: found.tasks, more, ..theirs };
-            } else {
-                let snapshot = self.visible()?;
-                let tasks = snapshot.tasks().filter(|task| !task.state.is_terminal());
-                let apps: BTreeSet<_> =
-                    tasks.filter_map(|it| app_of_task(it.id.as_str())).collect();
-                (found.apps, found.more.apps) = best_ids(&query, apps.iter().map(String::as_str));
-            }
-            Ok(found)
-        })
+    /// Searches all kinds, with the help of the other leader.
+    pub(super) async fn find(&self, query: FindQuery) -> Result<FindResults, ConsoleError> {
+        let mut found = self.find_own(OwnFindQuery(query.clone())).await?;
+        if let Some(theirs) = self.ask_marathon(&query).await {
+            let more =
+                MoreMatches { agents: found.more.agents, tasks: found.more.tasks, ..theirs.more };
+            found = FindResults { agents: found.agents, tasks: found.tasks, more, ..theirs };
+        } else {
+            let snapshot = self.visible()?;
+            let tasks = snapshot.tasks().filter(|task| !task.state.is_terminal());
+            let apps: BTreeSet<_> = tasks.filter_map(|it| app_of_task(it.id.as_str())).collect();
+            (found.apps, found.more.apps) = best_ids(&query, apps.iter().map(String::as_str));
+        }
+        Ok(found)
     }
-}
 
-impl ClusterConsole {
     async fn ask_marathon(&self, query: &FindQuery) -> Option<FindResults> {
         let sees_apps = [Action::ViewFramework, Action::ViewTask]
             .into_iter()

@@ -11,7 +11,6 @@ use proto::mesos::v1 as pb;
 use proto::mesos::v1::scheduler::call;
 
 use super::*;
-use crate::Find as _;
 
 const SECOND: u64 = 1_000_000_000;
 const WALL: i64 = 1_795_356_131_000;
@@ -139,10 +138,7 @@ pub(crate) fn console(
 #[tokio::test]
 async fn the_home_page_summarizes_the_cluster() {
     let (console, _publish) = console(Some(&master()));
-    let home = console
-        .home(ListQuery::default(), ListQuery::default(), ListQuery::default())
-        .await
-        .unwrap();
+    let home = console.home(HomeQuery::default()).await.unwrap();
     let facts = &home.overview;
     assert_eq!((facts.master_id.as_str(), facts.leader.as_deref()), ("m", Some("master1:5050")));
     assert_eq!((facts.agents.activated, facts.tasks.running), (2, 1));
@@ -165,7 +161,7 @@ async fn a_machine_that_has_joined_is_shown_found_and_reported_by_its_name() {
     let register = link::Register { agent, nonce: Bytes::from("third"), ..Default::default() };
     frame(&mut master, 9, agent_frame::Body::Register(register));
     let (console, _publish) = console(Some(&master));
-    let row = console.agent("m-S2".to_owned()).await.unwrap().agent;
+    let row = console.agent(AgentQuery { id: "m-S2".to_owned() }).await.unwrap().agent;
     assert_eq!((row.name(), row.host.as_str()), ("kitchen", "10.0.0.3"));
     let found = console.find(FindQuery::new("kitchen"));
     assert_eq!(found.await.unwrap().agents[0].host, "kitchen (10.0.0.3)");
@@ -180,16 +176,16 @@ async fn a_machine_that_has_joined_is_shown_found_and_reported_by_its_name() {
 #[tokio::test]
 async fn an_agents_page_has_its_own_tasks_only() {
     let (console, _publish) = console(Some(&master()));
-    let first = console.agent("m-S0".to_owned()).await.unwrap();
+    let first = console.agent(AgentQuery { id: "m-S0".to_owned() }).await.unwrap();
     assert_eq!((first.tasks.len(), first.ports.as_str()), (1, "31000-31009"));
     assert_eq!(
         (first.agent.state, first.agent.attributes.as_slice()),
         (AgentState::Active, ["rack:a".to_owned()].as_slice())
     );
     assert_eq!(first.frameworks[0].name, "marathon");
-    let second = console.agent("m-S1".to_owned()).await.unwrap();
+    let second = console.agent(AgentQuery { id: "m-S1".to_owned() }).await.unwrap();
     assert_eq!((second.tasks.len(), second.frameworks.len()), (0, 0));
-    let unknown = console.agent("m-S9".to_owned()).await;
+    let unknown = console.agent(AgentQuery { id: "m-S9".to_owned() }).await;
     assert_eq!(unknown, Err(ConsoleError::NotFound { what: "agent `m-S9`".to_owned() }));
 }
 
@@ -207,7 +203,7 @@ async fn an_agents_page_has_ended_tasks_before_their_ends_are_acknowledged() {
     let frame = Box::new(AgentFrame { epoch, link, body });
     apply(&mut core, Command::AgentFrame { link: LinkId(link), frame });
     let (console, _publish) = console(Some(&core));
-    let agent = console.agent("m-S0".to_owned()).await.unwrap();
+    let agent = console.agent(AgentQuery { id: "m-S0".to_owned() }).await.unwrap();
     let ended: Vec<_> = agent.completed.iter().map(|task| task.state.as_str()).collect();
     assert_eq!((agent.tasks.len(), ended, agent.counts.failed), (0, vec!["TASK_FAILED"], 1));
 }
@@ -216,13 +212,13 @@ async fn an_agents_page_has_ended_tasks_before_their_ends_are_acknowledged() {
 async fn frameworks_are_active_while_connected() {
     let mut core = master();
     let (console, publish) = console(Some(&core));
-    let connected = console.frameworks(ListQuery::default()).await.unwrap();
+    let connected = console.frameworks(FrameworksQuery::default()).await.unwrap();
     assert_eq!((connected.active.total, connected.inactive.total), (1, 0));
     assert_eq!(connected.active.rows[0].webui_url.as_deref(), Some("http://master1:8080"));
     assert!((connected.active.rows[0].max_share - 0.025).abs() < 1e-9);
     apply(&mut core, Command::StreamClosed { stream: StreamId::new("s") });
     publish.send_replace(Some(Arc::new(core.snapshot())));
-    let lost = console.frameworks(ListQuery::default()).await.unwrap();
+    let lost = console.frameworks(FrameworksQuery::default()).await.unwrap();
     assert_eq!((lost.active.total, lost.inactive.total), (0, 1));
 }
 
@@ -258,18 +254,17 @@ async fn agents_and_apps_are_found_by_a_part_of_their_names() {
 #[tokio::test]
 async fn without_a_leader_there_is_nothing_to_show() {
     let (console, _publish) = console(None);
-    assert!(matches!(console.overview().await, Err(ConsoleError::Unavailable { .. })));
+    assert!(matches!(console.overview(OverviewQuery).await, Err(ConsoleError::Unavailable { .. })));
 }
 
 #[tokio::test]
 async fn sandbox_requests_go_only_to_registered_agents() {
     let (console, _publish) = console(Some(&master()));
-    let found = console
-        .sandbox("m-S0".to_owned(), "m-0000".to_owned(), "nginx.1".to_owned())
-        .await
-        .unwrap();
+    let [agent, framework, executor] = ["m-S0", "m-0000", "nginx.1"].map(str::to_owned);
+    let found = console.sandbox(SandboxPathQuery { agent, framework, executor }).await.unwrap();
     assert_eq!(found.path, "/frameworks/m-0000/executors/nginx.1/runs/latest");
-    let stranger = console.browse("evil:80".to_owned(), "/".to_owned()).await;
+    let stranger =
+        console.browse(BrowseQuery { agent: "evil:80".to_owned(), path: "/".to_owned() }).await;
     assert!(matches!(stranger, Err(ConsoleError::NotFound { .. })), "{stranger:?}");
 }
 
@@ -311,7 +306,7 @@ async fn a_silent_machine_is_shown_as_disconnected_and_then_needs_attention() {
     let (topics, suspect) = after(1);
     assert!(topics.contains(&Topic::Agent));
     assert_eq!(
-        suspect.agent("m-S0".to_owned()).await.unwrap().agent.state,
+        suspect.agent(AgentQuery { id: "m-S0".to_owned() }).await.unwrap().agent.state,
         AgentState::Disconnected
     );
     assert_eq!(suspect.own_concerns().await.unwrap(), []);

@@ -1,7 +1,7 @@
 //! The charts of the cluster, an agent or an executor.
 
 use console_data::{Charts, ExecutorQuery, MarkedEvent, TaskRow, UseOf, UseQuery};
-use kit::backend::{BackendFuture, ConsoleError, UseBackend};
+use kit::backend::ConsoleError;
 use master_core::Snapshot;
 use model::TaskState;
 use observe::usage::{Key, Request};
@@ -13,22 +13,19 @@ use super::{ClusterConsole, executors, no_agent, rows};
 /// The most deployments that are marked.
 const MAX_DEPLOYMENTS: u32 = 200;
 
-impl UseBackend for ClusterConsole {
-    fn charts(&self, query: UseQuery) -> BackendFuture<'_, Option<Charts>> {
-        Box::pin(async move {
-            let request = self.read(|snapshot| self.request(snapshot, query)).await?;
-            let Some((usage, mut request)) = self.usage.as_ref().zip(request) else {
-                return Ok(None);
-            };
-            if request.query.of == UseOf::Cluster {
-                request.events.extend(self.deployments().await);
-            }
-            Ok(Some(usage.charts(request).await))
-        })
-    }
-}
-
 impl ClusterConsole {
+    pub(crate) async fn charts(&self, query: UseQuery) -> Result<Option<Charts>, ConsoleError> {
+        let snapshot = self.visible()?;
+        let request = self.request(&snapshot, query)?;
+        let Some((usage, mut request)) = self.usage.as_ref().zip(request) else {
+            return Ok(None);
+        };
+        if request.query.of == UseOf::Cluster {
+            request.events.extend(self.deployments().await);
+        }
+        Ok(Some(usage.charts(request).await))
+    }
+
     /// Sums would tell about the tasks that are hidden from the caller.
     pub(super) fn sees_all_tasks(&self) -> bool {
         self.caller.may_on_all(Action::ViewFramework)

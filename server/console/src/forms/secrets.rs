@@ -6,16 +6,18 @@
 
 use std::sync::Arc;
 
-use apps_kit::api::secrets::{self, SET, SecretsBackend};
+use apps_kit::api::secrets::{self, SET};
 use axum::Router;
 use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
-use kit::backend::{BackendFuture, ConsoleError};
+use console_data::{ConsoleError, SecretsQuery};
 use kit::boot::{Lang, Refused};
 use wire::secrets::{List, PATH};
 
-use super::{Fields, Site, exchange, redirect_target, submit};
+use super::{Fields, exchange, redirect_target, submit};
+use crate::ConsoleConfig;
+use crate::reads::Source;
 
 /// Sends the API request for a submitted form. Returns the URL to redirect to.
 pub(super) async fn run(
@@ -40,28 +42,28 @@ pub(super) async fn run(
     Ok(redirect_target(&change, &outcome))
 }
 
-/// Creates a backend that lists secrets on behalf of the user who sent `request`. Returns `None` on the cluster
-/// console.
-pub(crate) fn backend(site: &Site, request: &Request) -> Option<Arc<dyn SecretsBackend>> {
-    let marathon = site.config.marathon.clone()?;
-    let (mut head, ()) = Request::<()>::new(()).into_parts();
-    head.extensions = request.extensions().clone();
-    Some(Arc::new(Listing { marathon, head }))
-}
-
-struct Listing {
+/// Lists secrets on behalf of one caller.
+pub(crate) struct Secrets {
     marathon: Router,
     head: Parts,
 }
 
-impl SecretsBackend for Listing {
-    fn list(&self) -> BackendFuture<'_, List> {
-        Box::pin(async move {
-            let body =
-                exchange(self.marathon.clone(), "GET", PATH.to_owned(), None, &self.head).await?;
-            serde_json::from_str::<List>(&body).map_err(|error| ConsoleError::Unavailable {
-                reason: format!("unexpected reply from {PATH}: {error}"),
-            })
+impl Source for Secrets {
+    /// `None` on the cluster console.
+    fn for_request(config: &ConsoleConfig, request: &Parts) -> Option<Arc<Self>> {
+        let marathon = config.marathon.clone()?;
+        let (mut head, ()) = Request::<()>::new(()).into_parts();
+        head.extensions = request.extensions.clone();
+        Some(Arc::new(Self { marathon, head }))
+    }
+}
+
+impl Secrets {
+    pub(crate) async fn list(&self, _: SecretsQuery) -> Result<List, ConsoleError> {
+        let body =
+            exchange(self.marathon.clone(), "GET", PATH.to_owned(), None, &self.head).await?;
+        serde_json::from_str(&body).map_err(|error| ConsoleError::Unavailable {
+            reason: format!("unexpected reply from {PATH}: {error}"),
         })
     }
 }

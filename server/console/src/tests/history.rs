@@ -8,9 +8,8 @@ use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, StatusCode};
 use bytes::Bytes;
-use console_data::{ListQuery, TaskScope};
+use console_data::{ListQuery, OverviewQuery, TaskScope, TasksQuery};
 use host::clock::Clock;
-use kit::backend::ClusterBackend as _;
 use master_core::{Command, LinkId, Master, StreamId};
 use model::{Epoch, RequestId};
 use observe::history::*;
@@ -190,6 +189,10 @@ async fn recorded(process: &Process, count: usize) -> Vec<Value> {
     .await
 }
 
+fn all_tasks(scope: TaskScope) -> TasksQuery {
+    TasksQuery { scope, list: ListQuery::default() }
+}
+
 #[tokio::test]
 async fn the_console_still_shows_earlier_tasks_after_a_restart() {
     let folder = tempfile::tempdir().unwrap();
@@ -215,14 +218,13 @@ async fn the_console_still_shows_earlier_tasks_after_a_restart() {
     // must have come from the history.
     apply(&mut later, Command::StreamClosed { stream: StreamId::new("s") });
     let (console, _publish) = second.console(&later);
-    let completed =
-        async || console.tasks(TaskScope::Completed, ListQuery::default()).await.unwrap();
+    let completed = async || console.tasks(all_tasks(TaskScope::Completed)).await.unwrap();
     let page = until(async || Some(completed().await).filter(|page| page.total == 1)).await;
     let row = &page.rows[0];
     assert_eq!((row.id.as_str(), row.is_earlier), ("nginx.1", true));
     assert_eq!((row.host.as_deref(), row.stopped_ms), (Some("node0"), Some(1_795_356_090_000)));
     assert_eq!(row.resources.cpus.to_string(), "0.2");
-    let active = console.tasks(TaskScope::Active, ListQuery::default()).await.unwrap();
+    let active = console.tasks(all_tasks(TaskScope::Active)).await.unwrap();
     assert_eq!((active.total, active.rows[0].is_earlier), (1, false));
     // As in Mesos, the classic endpoints return only the tasks in the master's memory, not those in the history.
     let classic =
@@ -252,7 +254,7 @@ async fn a_task_end_seen_by_two_masters_is_recorded_once() {
     end_nginx(&mut later);
     publish.send_replace(Some(Arc::new(later.snapshot())));
     let page = until(async || {
-        let page = console.tasks(TaskScope::Completed, ListQuery::default()).await.unwrap();
+        let page = console.tasks(all_tasks(TaskScope::Completed)).await.unwrap();
         (!page.rows.is_empty()).then_some(page)
     })
     .await;
@@ -292,10 +294,11 @@ async fn the_console_shows_why_the_history_is_unavailable() {
     let (console, publish) = process.console(&master);
     end_nginx(&mut master);
     publish.send_replace(Some(Arc::new(master.snapshot())));
-    let problem = until(async || console.overview().await.unwrap().history_problem).await;
+    let problem =
+        until(async || console.overview(OverviewQuery).await.unwrap().history_problem).await;
     assert!(problem.contains("unable to open database file"), "{problem}");
     // Everything else keeps working.
-    let page = console.tasks(TaskScope::Completed, ListQuery::default()).await.unwrap();
+    let page = console.tasks(all_tasks(TaskScope::Completed)).await.unwrap();
     assert_eq!((page.total, page.rows[0].is_earlier), (1, false));
     let (status, body) =
         get(&cluster_routes(process.history.clone()), "/ekiden/v1/history/tasks").await;

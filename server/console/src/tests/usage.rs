@@ -3,8 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use console_data::{UseOf, UsePeriod, UseQuery};
-use kit::backend::{ClusterBackend as _, UseBackend as _};
+use console_data::{AgentsQuery, ListQuery, UseOf, UsePeriod, UseQuery};
 use master_core::LinkId;
 use observe::usage::Usage;
 use proto::link::{Amounts, ContainerUse, UseReport};
@@ -76,7 +75,7 @@ async fn the_cluster_console_shows_use_only_to_those_who_see_the_tasks() {
         assert_eq!(console.charts(query.clone()).await.unwrap().unwrap().mem.now, Some(30.0));
         assert_eq!(restricted.charts(query).await.unwrap_or_default(), None);
     }
-    let by_use = console_data::ListQuery::from_query("sort=mem_used", "");
+    let by_use = AgentsQuery { list: ListQuery::from_query("sort=mem_used", "") };
     let agents = console.agents(by_use.clone()).await.unwrap().rows;
     assert_eq!((agents[0].id.as_str(), agents[1].used.as_ref()), ("m-S0", None));
     assert!(restricted.agents(by_use).await.unwrap().rows.iter().all(|it| it.used.is_none()));

@@ -37,8 +37,6 @@ pub use self::master::MasterFiles;
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Largest JSON answer that is accepted, in bytes.
 const MAX_BODY: usize = 16 << 20;
-/// Largest part of a file that one read returns, in bytes.
-pub const MAX_READ: u64 = 65_536;
 /// Minimum number of bytes requested from an agent: the maximum length of a UTF-8 character.
 const MIN_READ: u64 = 4;
 /// Headers that are forwarded during a download: from the client's request to the agent, and from the agent's response
@@ -124,7 +122,7 @@ impl AgentHttp {
     /// Reads part of a file. The part is fetched as raw bytes, so that offsets in the returned text match offsets in
     /// the file.
     pub async fn read(&self, base: &str, query: &PartQuery) -> Result<FilePart, ConsoleError> {
-        let length = query.length.clamp(MIN_READ, MAX_READ);
+        let length = query.length.clamp(MIN_READ, PartQuery::MAX_LENGTH);
         let begin = u64::try_from(query.offset).ok();
         let range = match begin {
             Some(begin) => format!("bytes={begin}-{}", begin.saturating_add(length - 1)),

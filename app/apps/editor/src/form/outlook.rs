@@ -1,6 +1,7 @@
 //! What the schedule in the form means, while it is being typed.
 
 use app_definition::{Form, List, Place};
+use console_data::UpcomingRunsQuery;
 use kit::boot::Boot;
 use kit::components::zone_name;
 use leptos::prelude::*;
@@ -26,7 +27,7 @@ pub(super) fn outlook(form: RwSignal<Form>, key: u32) -> AnyView {
         }
         leptos::task::spawn_local(async move {
             let [cron, timezone] = &now;
-            let times = apps_kit::api::upcoming_runs(cron, timezone).await.ok().flatten();
+            let times = kit::read(UpcomingRunsQuery::new(cron, timezone)).await.ok().flatten();
             let schedule = Schedule { cron: Some(cron.clone()), ..Schedule::default() };
             let said = times.map(|it| {
                 let runs = Vec::from_iter(it.iter().map(|it| unbroken(it)));

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use console_data::SecretsQuery;
 use kit::api::FailedChange;
 use kit::boot::{Boot, Lang};
 use leptos::prelude::*;
@@ -32,7 +33,7 @@ impl NewSecrets {
     }
 
     async fn load(self) -> Result<(), FailedChange> {
-        let list = secrets::list(()).await.map_err(|it| failure(it.to_string()))?;
+        let list = kit::read(SecretsQuery).await.map_err(|it| failure(it.to_string()))?;
         self.existing.try_set(Some(list.secrets.into_iter().map(|it| it.path).collect()));
         Ok(())
     }

@@ -7,7 +7,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use console_data::{AppsQuery, MAX_PAGE_SIZE, query_pairs};
+use console_data::{AppsQuery, MAX_PAGE_SIZE, Read as _, query_pairs};
 use kit::api::FailedChange;
 use kit::boot::Lang;
 

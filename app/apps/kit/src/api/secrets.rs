@@ -1,9 +1,8 @@
-//! Lists secrets, and builds change requests from the forms that set or delete a secret.
+//! Builds change requests from the forms that set or delete a secret.
 
 use std::fmt;
 
-use kit::api::{FailedChange, Pending};
-use kit::backend::BackendFuture;
+use kit::api::FailedChange;
 use kit::boot::Lang;
 use serde_json::{Value, json};
 use wire::marathon::App;
@@ -21,12 +20,6 @@ pub const DELETE: &str = "delete-secret";
 /// Name of the dialog that moves the value of a variable into a secret.
 pub const MOVE: &str = "move-to-secret";
 
-/// Provides the list of secrets during server-side rendering.
-pub trait SecretsBackend: Send + Sync + 'static {
-    /// Lists the secrets that the current user may see.
-    fn list(&self) -> BackendFuture<'_, List>;
-}
-
 /// A secret value to send to Marathon. It is redacted in `Debug` output.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SecretValue(pub(super) String);
@@ -35,14 +28,6 @@ impl fmt::Debug for SecretValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("SecretValue").finish_non_exhaustive()
     }
-}
-
-/// Lists the secrets that the current user may see.
-pub fn list((): ()) -> Pending<List> {
-    #[cfg(feature = "hydrate")]
-    return kit::api::fetch::json(wire::secrets::PATH.to_owned());
-    #[cfg(not(feature = "hydrate"))]
-    kit::api::ask::<dyn SecretsBackend, _, _>(|backend| backend.list())
 }
 
 /// Builds the change that sets a secret, or returns a validation error.

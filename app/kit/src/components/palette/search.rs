@@ -1,13 +1,12 @@
 //! Keeps the list in step with the typing, with one request under way at a time.
 
-use console_data::manual::Matches;
+use console_data::manual::{Matches, MatchesQuery};
 use console_data::{DEFAULT_RESULTS, FindQuery, FindResults, MAX_RESULTS};
 use futures_util::future::{LocalBoxFuture, join3};
 use leptos::prelude::*;
 
 use super::entries::{Answer, Listing, listing};
 use super::verbs::Order;
-use crate::api;
 use crate::backend::ConsoleError;
 use crate::boot::Boot;
 
@@ -92,12 +91,12 @@ async fn in_manual(text: &str) -> Matches {
     if text.trim().len() < 3 {
         return Matches::default();
     }
-    api::find_in_manual(text).await.unwrap_or_default()
+    crate::read(MatchesQuery { text: text.to_owned() }).await.unwrap_or_default()
 }
 
 async fn find(text: &str, limit: usize) -> Result<FindResults, ConsoleError> {
     if text.trim().is_empty() {
         return Ok(FindResults::default());
     }
-    api::find(&FindQuery { limit, typos: true, ..FindQuery::new(text) }).await
+    crate::read(FindQuery { limit, typos: true, ..FindQuery::new(text) }).await
 }

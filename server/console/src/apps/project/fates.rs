@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use console_data::project::{Fates, PartFate};
+use console_data::project::{Fates, FatesQuery, PartFate};
 use kit::backend::ConsoleError;
 use marathon_core::command::GroupChange;
 use marathon_core::render;
@@ -12,12 +12,9 @@ use model::{AppId, VolumePath};
 use crate::apps::AppsConsole;
 
 impl AppsConsole {
-    pub(in crate::apps) fn fates_of(
-        &self,
-        group: &str,
-        with_volumes: bool,
-    ) -> Result<Fates, ConsoleError> {
-        let (group, state) = self.to_deploy(group)?;
+    pub(in crate::apps) async fn fates(&self, query: FatesQuery) -> Result<Fates, ConsoleError> {
+        let FatesQuery { group, with_volumes } = query;
+        let (group, state) = self.to_deploy(&group)?;
         let revision = state.revision_of(&group);
         let plan = match state.preview(&group, GroupChange::Down { with_volumes }) {
             Ok(preview) => render::project_plan(&preview, revision),

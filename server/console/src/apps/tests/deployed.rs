@@ -1,7 +1,6 @@
 //! The view of a group from which compose files are translated.
 
 use axum::Extension;
-use kit::backend::AppsBackend as _;
 use serde_json::{Value, json};
 use web::auth::policy::samples::deployer;
 use web::auth::{Caller, Identity, Role};
@@ -20,7 +19,7 @@ services:
 #[tokio::test]
 async fn only_those_who_may_deploy_a_group_get_its_view() {
     let core = Core::new();
-    core.send(&core.console().proposal(draft(file(SHOP, json!({})))).await.unwrap());
+    core.send(&core.console().propose(draft(file(SHOP, json!({})))).await.unwrap());
     for id in ["/shop/mine", "/shop/eu/inner", "/bank/vault"] {
         core.create(&command(id), 1);
     }

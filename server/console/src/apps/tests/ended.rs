@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use kit::backend::AppsBackend as _;
 use store::{DeploymentRecord, History, Outcome, Record, Settings, TaskRecord};
 use tokio_util::sync::CancellationToken;
 

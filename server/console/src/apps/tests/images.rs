@@ -5,7 +5,6 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
 use console_data::compose::Plan;
 use console_data::project::Proposal;
-use kit::backend::AppsBackend as _;
 use model::content::Digest;
 use serde_json::{Value, json};
 use wire::content::{Found, Image, LOOKUP_PATH, Listing, Lookup, PATH};
@@ -86,7 +85,7 @@ async fn a_review_looks_up_only_new_names_and_replaces_no_image_by_an_unknown_on
     let (console, asked) = console(&core, true);
     let review = async |image: &str| {
         let change = file(&format!("services: {{a: {{image: '{image}'}}}}"), json!({}));
-        console.proposal(draft(change)).await.unwrap()
+        console.propose(draft(change)).await.unwrap()
     };
     let first = review("db:1").await;
     core.send(&first);

@@ -3,11 +3,11 @@
 use axum::Extension;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use console_data::project::{
-    CardKind, Draft, DraftChange, Field, FieldEdit, PartFate, ProjectPage, ProjectQuery,
-    ProjectTab, Proposal,
+    CardKind, Draft, DraftChange, FatesQuery, Field, FieldEdit, PartFate, ProjectPage,
+    ProjectQuery, ProjectTab, Proposal,
 };
 use jobs_core::{Defaults, Definition, dialect};
-use kit::backend::{AppsBackend as _, ConsoleError};
+use kit::backend::ConsoleError;
 use marathon_core::command::{ChangeGroup, GroupChange};
 use marathon_core::project::{Amendment, Project};
 use marathon_core::secret::SecretPath;
@@ -65,7 +65,7 @@ impl Core {
     }
 
     async fn propose(self: &Arc<Self>, change: DraftChange) -> Proposal {
-        self.console().proposal(draft(change)).await.unwrap()
+        self.console().propose(draft(change)).await.unwrap()
     }
 
     /// What Marathon's service makes of a request, but without encrypting secrets.
@@ -128,7 +128,7 @@ impl Core {
     }
 
     async fn page(self: &Arc<Self>, query: &str) -> ProjectPage {
-        self.console().project(ProjectQuery::from_query(query)).await.unwrap().unwrap()
+        self.console().project_page(ProjectQuery::from_query(query)).await.unwrap().unwrap()
     }
 }
 
@@ -284,7 +284,7 @@ async fn the_files_of_a_project_from_an_earlier_release_become_trees() {
     core.send(&earlier);
     let (console, _) = images::console(&core, true);
     let Proposal { uploads, unmounted, drift, .. } =
-        console.proposal(draft(file(text, json!({})))).await.unwrap();
+        console.propose(draft(file(text, json!({})))).await.unwrap();
     let all =
         uploads.iter().map(|it| (&*it.name, Vec::from_iter(it.texts.values().map(String::as_str))));
     assert_eq!(Vec::from_iter(all), [("site", vec!["hello"]), ("folder.data", vec![])]);
@@ -342,15 +342,22 @@ async fn only_those_who_may_deploy_a_group_get_its_file_its_drafts_and_its_fates
         let caller =
             Caller { identity: Identity::User { name: "ann".to_owned(), role }, acls: None };
         let console = Arc::new(core.console()).for_caller(&caller);
-        let page = console.project(ProjectQuery::from_query("group=/shop&tab=file")).await.unwrap();
+        let page =
+            console.project_page(ProjectQuery::from_query("group=/shop&tab=file")).await.unwrap();
         assert_eq!(page.and_then(|it| it.source).is_some(), may);
-        match console.proposal(draft(file(SHOP, json!({})))).await {
+        match console.propose(draft(file(SHOP, json!({})))).await {
             Ok(proposal) => assert!(
                 may && proposal.revision == core.revision() && core.plan(&proposal).is_empty
             ),
             Err(error) => assert!(!may && matches!(error, ConsoleError::Forbidden { .. })),
         }
-        assert_eq!(console.fates("/shop".to_owned(), false).await.is_ok(), may);
+        assert_eq!(
+            console
+                .fates(FatesQuery { group: "/shop".to_owned(), with_volumes: false })
+                .await
+                .is_ok(),
+            may
+        );
     }
 }
 
@@ -358,7 +365,11 @@ async fn only_those_who_may_deploy_a_group_get_its_file_its_drafts_and_its_fates
 async fn secrets_stay_while_a_volume_of_the_group_does() {
     let core = Core::with_shop().await;
     let fates = async |core: &Arc<Core>| {
-        core.console().fates("/shop".to_owned(), false).await.unwrap().parts
+        core.console()
+            .fates(FatesQuery { group: "/shop".to_owned(), with_volumes: false })
+            .await
+            .unwrap()
+            .parts
     };
     assert_eq!(
         json!(fates(&core).await),

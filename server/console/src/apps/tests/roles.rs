@@ -1,7 +1,6 @@
 //! What a deployer sees in the console.
 
 use axum::Extension;
-use kit::backend::AppsBackend as _;
 use web::auth::{self, Caller, Identity};
 
 use super::*;

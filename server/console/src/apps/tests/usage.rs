@@ -1,7 +1,7 @@
 //! Use in the lists and on the pages of apps, as the server renders them.
 
 use console_data::{UseOf, UseQuery};
-use kit::backend::{ConsoleError, UseBackend as _};
+use kit::backend::ConsoleError;
 use web::auth::policy::samples::deployer;
 
 use super::*;
@@ -62,7 +62,6 @@ async fn the_charts_and_the_advice_are_in_the_page_that_the_server_sends() {
 #[tokio::test]
 async fn lists_sort_by_use_and_a_deployer_sees_only_that_of_its_apps() {
     use console_data::{AppQuery, AppsQuery};
-    use kit::backend::AppsBackend as _;
 
     let (console, tasks, _bench) = measured().await;
     let apps = console.apps(AppsQuery::from_query("sort=-cpus_used")).await.unwrap().page.rows;
