@@ -10,6 +10,7 @@ use crate::{Failure, Result, Workspace, command::capture, crates::Crate};
 mod features;
 mod house;
 mod layout;
+mod lazy_pages;
 mod licences;
 mod lists;
 mod purity;
@@ -91,6 +92,7 @@ fn check(files: &[File]) -> Vec<Finding> {
         if file.is_rust() {
             findings.extend(layout::size(file));
             findings.extend(layout::header(file));
+            findings.extend(lazy_pages::eager_routes(file));
             findings.extend(purity::source(file));
             findings.extend(tasks::bare_spawns(file));
         }
