@@ -21,8 +21,9 @@ async fn ended(cluster: &Cluster) -> Result<Vec<Value>> {
 
 /// Checks that ids, definitions and versions match `recorded`, and that the history still lists every task that had
 /// ended when `recorded` was collected.
-async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
+async fn is_unchanged(cluster: &Cluster, name: &str, recorded: &Value) -> Result<()> {
     let now = data_folders::collect_state(cluster).await?;
+    has_what_its_format_added(name, &now)?;
     for part in ["framework", "agent", "apps", "with_executor", "znodes"] {
         ensure!(now[part] == recorded[part], "{part}: {}\nrecorded: {}", now[part], recorded[part]);
     }
@@ -57,6 +58,30 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
     let rows = ended(cluster).await?;
     for row in recorded["ended"].as_array().context("no task had ended")? {
         ensure!(rows.contains(row), "{row} is missing from the history");
+    }
+    Ok(())
+}
+
+/// The comparison with the record shows nothing about a feature that both lack. So these are named in what the cluster answers.
+fn has_what_its_format_added(name: &str, now: &Value) -> Result<()> {
+    let expected = match name {
+        "0.3.0" => vec![
+            ("/with_executor/executor", json!("/opt/executor")),
+            ("/with_executor/executorResources/mem", json!(64.0)),
+        ],
+        "0.27.0" => vec![("/content/apps/0/filePermissions/key/uid", json!(70))],
+        "0.28.0" => vec![
+            ("/projects/projects/1/source/files/compose.yaml", json!("# in-log\n")),
+            ("/names/isolated", json!(true)),
+        ],
+        _ => Vec::new(),
+    };
+    for (pointer, value) in expected {
+        ensure!(now.pointer(pointer) == Some(&value), "{pointer} is {:?}", now.pointer(pointer));
+    }
+    for (folder, pointer) in [("0.27.0", "/content/trees"), ("0.28.0", "/projects/ended")] {
+        let found = now.pointer(pointer).and_then(Value::as_array);
+        ensure!(name != folder || found.map(Vec::len) == Some(2), "{pointer} is {found:?}");
     }
     Ok(())
 }
@@ -124,7 +149,7 @@ async fn opens_whole(name: &str) -> Result<(Cluster, Value)> {
     cluster.set("MESOS_RESTIC", "/nonexistent");
     cluster.run().await?;
     data_folders::accounts::unlock(&cluster, &recorded).await?;
-    is_unchanged(&cluster, &recorded).await?;
+    is_unchanged(&cluster, name, &recorded).await?;
     sandbox_is_readable(&cluster, &recorded).await?;
     if recorded.get("projects").is_some() {
         paths_are_volumes(&cluster, &recorded).await?;
@@ -197,31 +222,4 @@ mod heavy {
 #[test]
 fn the_present_feature_level_has_a_data_folder() -> Result<()> {
     data_folders::recorded_state(model::formats::DATA_FOLDER).map(drop)
-}
-
-#[test]
-fn the_folder_of_the_format_for_executors_has_an_app_with_one() -> Result<()> {
-    let recorded = data_folders::recorded_state("0.3.0")?;
-    let app = &recorded["with_executor"];
-    ensure!(app["executor"] == "/opt/executor" && app["executorResources"]["mem"] == 64.0, "{app}");
-    Ok(())
-}
-
-#[test]
-fn the_folder_of_the_format_for_content_has_files_and_permissions() -> Result<()> {
-    let recorded = data_folders::recorded_state("0.27.0")?;
-    let content = &recorded["content"];
-    ensure!(content["trees"].as_array().map(Vec::len) == Some(2), "{content}");
-    ensure!(content["apps"][0]["filePermissions"]["key"]["uid"] == 70, "{content}");
-    Ok(())
-}
-
-#[test]
-fn the_folder_of_the_format_for_projects_has_sources_and_ended_services() -> Result<()> {
-    let recorded = data_folders::recorded_state("0.28.0")?;
-    let all = &recorded["projects"];
-    ensure!(all["ended"].as_array().map(Vec::len) == Some(2), "{all}");
-    ensure!(all["projects"][1]["source"]["files"]["compose.yaml"] == "# in-log\n", "{all}");
-    ensure!(recorded["names"]["isolated"] == true, "{}", recorded["names"]);
-    Ok(())
 }

@@ -117,17 +117,13 @@ impl World {
                 }
                 count += 1;
                 let spec = published.apps.get(app).map(|app| &app.definition.spec);
-                // A patient check spares a container that has never passed it.
-                let is_checked = spec.is_some_and(|spec| {
-                    !spec.health_checks().is_empty()
-                        && spec.lifetime().is_none_or(|it| it.patient_check.is_none())
-                });
+                let is_checked = spec.is_some_and(|spec| !spec.health_checks().is_empty());
                 if let Some(run) = instance
                     .run
                     .as_ref()
                     .filter(|it| is_checked && it.tasks[0].condition == Condition::Running)
                 {
-                    self.check_healthy(run.lead())?;
+                    self.check_healthy(run.lead(), instance.checks.is_patient)?;
                 }
                 if let Some(run) = &instance.run {
                     owned.extend(run.live_tasks().map(|it| (it.id.clone(), run.agent.to_string())));
@@ -141,10 +137,12 @@ impl World {
     }
 
     /// Checks the task's health: a container that fails its health checks must have been replaced by now.
-    fn check_healthy(&self, task: &TaskId) -> Result<(), String> {
+    fn check_healthy(&self, task: &TaskId, is_patient: bool) -> Result<(), String> {
         let mut containers =
             self.machines.iter().flat_map(|machine| machine.engine.containers.values());
         match containers.find(|it| it.is_unhealthy && it.is_running() && it.task() == *task) {
+            // A patient check spares a container that has never passed it. An agent that crashes may lose the first pass.
+            Some(spared) if is_patient && spared.passed_checks < 2 => Ok(()),
             Some(unhealthy) => Err(format!("{} of {task} is unhealthy", unhealthy.spec.name)),
             None => Ok(()),
         }

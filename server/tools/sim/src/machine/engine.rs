@@ -27,6 +27,8 @@ pub(crate) struct Container {
     status: i64,
     /// Whether the container has stopped answering health checks.
     pub(crate) is_unhealthy: bool,
+    /// How many of its agent's checks it has passed.
+    pub(crate) passed_checks: u32,
     /// What runs in it, if it is the container of a custom executor.
     pub(crate) program: Option<Program>,
     /// Number of the current run. Exits scheduled for an earlier run are ignored.
@@ -215,6 +217,7 @@ impl World {
             state: FoundState::Created,
             status: 0,
             is_unhealthy: false,
+            passed_checks: 0,
             program,
             run: 0,
             spec,

@@ -20,9 +20,12 @@ impl World {
     }
 
     /// Answers a health check made by the agent.
-    pub(crate) fn answer_agent(&self, machine: usize, probe: &Probe) -> Outcome {
-        match self.machines[machine].engine.containers.get(probe.name.as_str()) {
-            Some(container) if container.answers() => Outcome::Responded(200),
+    pub(crate) fn answer_agent(&mut self, machine: usize, probe: &Probe) -> Outcome {
+        match self.machines[machine].engine.containers.get_mut(probe.name.as_str()) {
+            Some(container) if container.answers() => {
+                container.passed_checks += 1;
+                Outcome::Responded(200)
+            }
             Some(_) => Outcome::Failed("no answer".to_owned()),
             None => Outcome::NotRun("no such container".to_owned()),
         }

@@ -7,7 +7,7 @@ use sim::{
     run_with_copies, run_with_drains, run_with_operator, run_with_volumes,
 };
 
-/// The least counts are those for the seeds of CI, of which 13 have each feature.
+/// The least counts are those for the seeds of CI, of which 14 have each feature.
 fn assert_mixed_seeds_pass(seeds: impl Iterator<Item = u64>) {
     let run = |seed| match run_mixed(seed, Options::default()) {
         Ok((_, Tally { runs, returns, pod_tasks, attached })) => {
@@ -19,7 +19,7 @@ fn assert_mixed_seeds_pass(seeds: impl Iterator<Item = u64>) {
     let least = [
         ("runs of jobs", 100),
         ("returns to a volume", 10),
-        ("tasks of pods", 100),
+        ("tasks of pods", 120),
         ("containers on the network", 80),
     ];
     for (at, (what, least)) in least.into_iter().enumerate() {
@@ -32,7 +32,7 @@ fn assert_mixed_seeds_pass(seeds: impl Iterator<Item = u64>) {
 /// The first 16 seeds have each combination once, and the others have all four.
 #[test]
 fn seeds_pass_with_jobs_volumes_pods_and_the_network_mixed() {
-    assert_mixed_seeds_pass((0..16).chain([31, 47, 63, 79, 95]));
+    assert_mixed_seeds_pass((0..16).chain([31, 47, 63, 79, 95, 111]));
 }
 
 #[test]
