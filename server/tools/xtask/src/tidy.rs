@@ -17,6 +17,7 @@ mod purity;
 mod references;
 mod tasks;
 mod text;
+mod weight;
 
 /// A file in the checkout: its path relative to the root, and its content.
 #[derive(Debug, Clone)]
@@ -61,6 +62,7 @@ pub(crate) enum Finding {
 /// Applies all rules to the files that git tracks or would add.
 pub(crate) fn run(workspace: &Workspace) -> Result<()> {
     let files = read(workspace)?;
+    println!("{}", weight::Lines::of(&files));
     let mut violations = 0_usize;
     for finding in
         [check(&files), features::check(workspace)?, licences::check(workspace)?].concat()
@@ -99,6 +101,7 @@ fn check(files: &[File]) -> Vec<Finding> {
     }
     findings.extend(Crate::all(files).into_iter().flat_map(purity::manifest));
     findings.extend(house::check(files));
+    findings.extend(weight::Lines::of(files).check());
     findings.extend(lists::check(files));
     findings.extend(layout::top_level(files));
     findings.extend(references::check(files));

@@ -1,8 +1,8 @@
-//! The rules between crates: which may use which, and how large one may grow.
+//! The rules between crates: which may use which.
 
 use std::collections::BTreeSet;
 
-use super::{File, Finding, layout};
+use super::{File, Finding};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
@@ -127,9 +127,6 @@ const CONSOLES: [&str; 17] = [
     "console",
 ];
 
-/// The most lines that a crate may have, without its tests and generated code.
-const MAX_LINES: usize = 20_000;
-
 pub(super) fn check(files: &[File]) -> Vec<Finding> {
     let crates = Crate::all(files);
     let mut found = mutual_folders(&crates);
@@ -143,21 +140,6 @@ pub(super) fn check(files: &[File]) -> Vec<Finding> {
                     "{folder}/Cargo.toml: only the consoles' crates may use `{used}`"
                 ));
             }
-        }
-        let is_counted = |file: &&File| {
-            file.is_rust()
-                && !file.is_test()
-                && !file.is_generated()
-                && Crate::of(&crates, file).is_some_and(|it| it.name == *name)
-        };
-        let lines: usize = files
-            .iter()
-            .filter(is_counted)
-            .filter_map(File::text)
-            .map(layout::non_test_lines)
-            .sum();
-        if lines > MAX_LINES {
-            found.push(format!("{folder}: {lines} lines without tests, but the limit is {MAX_LINES}; split the crate"));
         }
     }
     found.into_iter().map(Finding::Violation).collect()
@@ -234,20 +216,5 @@ mod tests {
             let is_earlier = |used: &&str| MAY_USE[..at].iter().any(|(known, _)| known == used);
             assert!(below.iter().all(is_earlier), "{name}");
         }
-    }
-
-    #[test]
-    fn a_crate_is_limited_to_20_000_lines_without_its_tests_and_nested_crates() {
-        let lines = |count| "line\n".repeat(count);
-        let mut files = vec![
-            manifest("a", "net", ""),
-            manifest("a/b", "host", ""),
-            file("a/src/lib.rs", &lines(MAX_LINES)),
-            file("a/src/tests.rs", &lines(1)),
-            file("a/b/src/lib.rs", &lines(1)),
-        ];
-        assert_eq!(check(&files), []);
-        files.push(file("a/src/more.rs", &lines(1)));
-        assert_eq!(violations(check(&files)).len(), 1);
     }
 }

@@ -60,7 +60,7 @@ pub(super) fn console_routes(file: &File) -> Vec<Finding> {
 
 /// Keeps the two pages that everybody reads short.
 pub(super) fn word_budget(file: &File) -> Option<Finding> {
-    let (path, budget) = [("README.md", 1_000), ("ARCHITECTURE.md", 3_000)]
+    let (path, budget) = [("README.md", 1_000), ("ARCHITECTURE.md", 2_500)]
         .into_iter()
         .find(|it| file.path == it.0)?;
     let count =
