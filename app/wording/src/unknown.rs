@@ -136,11 +136,17 @@ fn distance(typed: &str, known: &str) -> Option<usize> {
             diagonal = std::mem::replace(&mut row[at + 1], best);
         }
     }
-    let edits = row[known.len()];
+    let edits = if has_swap(&typed, &known) { 1 } else { row[known.len()] };
     // Only letters are missing from an abbreviation, as in `mem` and `cmd`.
     let is_abbreviation =
         edits == typed.len().abs_diff(known.len()) && typed.first() == known.first();
     (edits <= known.len() / 3 || (is_abbreviation && known.len() > 2)).then_some(edits)
+}
+
+/// Whether they differ only in the order of two letters that stand side by side, which is one slip and not two.
+fn has_swap(typed: &[u8], known: &[u8]) -> bool {
+    let same = typed.iter().zip(known).take_while(|(one, other)| one == other).count();
+    matches!((&typed[same..], &known[same..]), ([a, b, rest @ ..], [c, d, others @ ..]) if (a, b, rest) == (d, c, others))
 }
 
 /// The names of the members that `T` reads.
@@ -173,5 +179,18 @@ impl<'de> de::Deserializer<'de> for Names<'_> {
     serde::forward_to_deserialize_any! {
         bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit unit_struct newtype_struct
         seq tuple tuple_struct map enum identifier ignored_any
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_swapped_letters_are_one_mistake_even_in_a_short_name() {
+        for (typed, known) in [("cpsu", "cpus"), ("evn", "env"), ("cdm", "cmd"), ("emm", "mem")] {
+            assert_eq!(distance(typed, known), Some(1), "{typed}");
+        }
+        assert_eq!(distance("dmc", "cmd"), None);
     }
 }

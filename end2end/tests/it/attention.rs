@@ -286,6 +286,8 @@ async fn fix(browser: &Browser, cluster: &Cluster, [drained, lost]: [&str; 2]) -
         unfold(browser).await?;
         browser.click(&format!("{} {}", concern(&key), hook("fix"))).await?;
         if key == lost {
+            // The machine has only just gone silent, so the row leads to its page first.
+            browser.click(&hook("open-mark-gone")).await?;
             browser.click("dialog [name=confirmed]").await?;
         }
         browser.click(confirm).await?;

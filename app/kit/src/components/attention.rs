@@ -39,7 +39,7 @@ pub fn NeedsAttention(
         has_more.get().then(|| view! {
             <details class="issues-more">
                 <summary>{move || say::more(lang, total.get().saturating_sub(open.with(Vec::len)))}</summary>
-                <Concerns concerns=folded/>
+                <Concerns concerns=folded is_start=is_start/>
                 {unlisted}
             </details>
         })
@@ -64,7 +64,7 @@ pub fn NeedsAttention(
                     <h2>{words.title}<span class="n">{move || attention.with(count)}</span></h2>
                     {others}
                 </div>
-                <Concerns concerns=open/>
+                <Concerns concerns=open is_start=is_start/>
                 {more}
                 {missing}
             </section>
@@ -98,7 +98,7 @@ fn count(attention: &Attention) -> String {
 
 /// The rows alone. A row keeps its elements while its concern changes, so its focus and its open details survive.
 #[component]
-pub fn Concerns(concerns: Memo<Vec<Concern>>) -> impl IntoView {
+pub fn Concerns(concerns: Memo<Vec<Concern>>, #[prop(optional)] is_start: bool) -> impl IntoView {
     let keys = Memo::new(move |_| concerns.with(|all| distinct_keys(all)));
     let children = move |wanted: String| {
         let shown = wanted.clone();
@@ -107,7 +107,7 @@ pub fn Concerns(concerns: Memo<Vec<Concern>>) -> impl IntoView {
             concerns.with(|all| all.get(at).cloned())
         });
         let now = Now::here();
-        view! { <li class="issue" data-testid="concern" data-concern=shown>{move || concern.get().map(|it| row(&it, now.get()))}</li> }
+        view! { <li class="issue" data-testid="concern" data-concern=shown>{move || concern.get().map(|it| row(&it, now.get(), is_start))}</li> }
     };
     view! { <ol class="issues"><For each=move || keys.get() key=Clone::clone children=children/></ol> }
 }
@@ -191,7 +191,7 @@ fn anchor(link: Link, text: String) -> AnyView {
     view! { <a href=link.href rel=link.rel>{text}</a> }.into_any()
 }
 
-fn row(concern: &Concern, now_ms: u64) -> AnyView {
+fn row(concern: &Concern, now_ms: u64, is_start: bool) -> AnyView {
     let boot = Boot::here();
     let (lang, words) = (boot.lang, AttentionWords::here());
     // The page's clock moves in steps, and may be behind what the server has just reported.
@@ -211,10 +211,10 @@ fn row(concern: &Concern, now_ms: u64) -> AnyView {
     let command = commands.first().filter(|_| viewer::may_operate());
     let command = command.map(|fix| view! { <Command text=say::label(lang, fix)/> });
     let button = match Link::of_subject(&boot, &concern.subject) {
-        Some(link) if may_be_restarting(concern, now_ms) => Some(
+        Some(link) if may_be_restarting(concern, now_ms) => is_start.then(|| {
             view! { <a class="btn sm" href=link.href rel=link.rel data-testid="fix">{words.see_agent}</a> }
-                .into_any(),
-        ),
+                .into_any()
+        }),
         _ => buttons.iter().find_map(|fix| fix_button(&concern.subject, fix, "btn sm")),
     };
     view! {

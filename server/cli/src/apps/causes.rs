@@ -96,9 +96,8 @@ pub(super) fn cure(concern: &Concern) -> String {
             Fix::Allow { to } => format!("ekiden app scale {id} --max {to}"),
             Fix::RollBack { .. } => format!("ekiden app rollback {id}"),
             Fix::SeeChange { .. } => format!("ekiden app history {id}"),
-            Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. } | Fix::Move { .. } => {
-                "ekiden volume list".to_owned()
-            }
+            Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. } => "ekiden volume list".to_owned(),
+            Fix::Move { .. } => "ekiden volume list, and then ekiden volume move VOLUME".to_owned(),
             Fix::Restore { volume } => format!(
                 "ekiden volume restore {volume}, with --machine_is_off once you are sure of that"
             ),

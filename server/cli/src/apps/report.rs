@@ -34,7 +34,7 @@ const KEYS: [(&str, &str); 24] = [
     ("dependencies", "depends_on"),
     ("constraints", "placement"),
     ("upgradeStrategy", "update_config"),
-    ("service.restartsWith", "depends_on"),
+    ("service.restartsWith", "a job that runs before it"),
 ];
 
 #[derive(Default, Serialize)]

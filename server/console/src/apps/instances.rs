@@ -114,7 +114,9 @@ fn instance_row(snapshot: &Snapshot, instance: &Instance) -> Option<InstanceRow>
         state: run.state().name().to_owned(),
         condition: instance.condition.name().to_owned(),
         draining: snapshot.draining.contains(run.lead()),
-        healthy: instance.healthy.filter(|_| !instance.checks.are_excused()),
+        healthy: instance
+            .healthy
+            .filter(|_| !instance.checks.are_excused() && !instance.condition.is_unreachable()),
         check: run.tasks[0].check.map(check_row),
         version: instance.version.to_rfc3339_millis(),
         version_ms: millis(instance.version),

@@ -16,14 +16,16 @@ use super::trouble::trouble;
 use super::waits::activity;
 pub(super) use observe_core::attention::millis;
 
-/// Instance counts of an application. Unlike in Marathon's API, an instance in its grace period is not unhealthy.
+/// Instance counts of an application. Unlike in Marathon's API, an instance in its grace period is not unhealthy, and
+/// one on a lost machine is not healthy.
 pub(super) fn tally(app: &App) -> Tally {
+    let unhealthy = app.counts.unhealthy - app.counts.excused;
     Tally {
         wanted: app.wanted(),
         running: app.counts.running,
         staged: app.counts.staged,
-        healthy: app.counts.healthy,
-        unhealthy: app.counts.unhealthy - app.counts.excused,
+        healthy: app.counts.healthy.min(app.counts.running.saturating_sub(unhealthy)),
+        unhealthy,
         ended: app.counts.ended,
     }
 }

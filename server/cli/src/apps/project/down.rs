@@ -10,7 +10,7 @@ use model::PathId;
 use model::protocol::OwnLabel;
 use serde_json::Value;
 use wire::changes::Kind::Delete;
-use wire::projects::{PATH, Plan, Project};
+use wire::projects::{DEPLOYED_PATH, Deployed, PATH, Plan, Project};
 use wire::volumes::{self, State, Volume};
 use wording::format::clipped;
 
@@ -52,6 +52,7 @@ pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
         check_unlocked(id, &plan, *force)?;
         note(&describe(&plan));
         warn_of_unkept_volumes(api, id).await;
+        let deployed: Deployed = api.get(&format!("{DEPLOYED_PATH}{id}")).await.unwrap_or_default();
         if !yes && !plan.volumes.is_empty() {
             confirm(
                 &format!("Take {id} down at {}, with these volumes?", api.cluster.place.url()),
@@ -62,6 +63,7 @@ pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
         }
         let order = Order::new(Method::DELETE, format!("{path}&force={force}"));
         Wait::new(api, id, *waiting).carry_out(&order).await?;
+        added_domains(&deployed).iter().for_each(|it| note(it));
         if waiting.detach {
             return Ok(());
         }
@@ -90,6 +92,13 @@ async fn warn_of_unkept_volumes(api: &Api, id: &PathId) {
             "an earlier release has deployed {id}, so what its images' VOLUMEs hold goes with the containers; a deploy before `down` would keep it"
         ));
     }
+}
+
+/// An added domain is in no definition, so it waits for its app to come back.
+fn added_domains(deployed: &Deployed) -> Option<String> {
+    let names = Vec::from_iter(deployed.added_domains.keys().map(String::as_str));
+    let names = (!names.is_empty()).then(|| clipped(&names.join(", "), MAX_LISTED))?;
+    Some(format!("These domains stay until `ekiden domain remove`: {names}"))
 }
 
 /// Names the data that a restore or a move has replaced. It is in no plan, because no app mounts it.
@@ -161,6 +170,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn the_added_domains_are_named() {
+        let mut deployed = Deployed::default();
+        assert_eq!(added_domains(&deployed), None);
+        deployed.added_domains.insert("shop.test".to_owned(), "web".to_owned());
+        assert!(added_domains(&deployed).unwrap().ends_with("domain remove`: shop.test"));
+    }
 
     #[test]
     fn the_paths_that_have_files_are_named() {

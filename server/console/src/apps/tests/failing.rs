@@ -73,16 +73,23 @@ async fn a_task_has_a_page_while_it_runs_and_after_it_has_failed() {
 #[tokio::test]
 async fn a_project_whose_service_is_on_a_lost_machine_is_down() {
     let core = Core::new();
-    let waits = serde_json::json!({"unreachableStrategy": "disabled"});
+    let checks = serde_json::json!([{"protocol": "COMMAND", "command": {"value": "true"}}]);
+    let waits = serde_json::json!({"unreachableStrategy": "disabled", "healthChecks": checks});
     attention::create(&core, "/shop/db", 1, waits);
     let task = core.run_on("S0").remove(0);
+    let mut passed = update("S0", &task, TaskState::Running);
+    passed.healthy = Some(true);
+    core.apply(Command::StatusUpdate(passed));
     core.create(&command("/shop/web"), 1);
     core.run_on("S1");
     core.apply(Command::StatusUpdate(update("S0", &task, TaskState::Unreachable)));
     let list: AppList = json(&get(core.router(), "/ui/api/v1/apps?group=/", &[]).await.body);
-    assert_eq!(list.groups[0].alarm, Some((console_data::AppStatus::Unscheduled, 1)));
+    assert_eq!(list.groups[0].alarm, Some((AppStatus::Unscheduled, 1)));
     let page = get(core.router(), "/ui/apps/shop/db", &[]).await;
     assert_has(&page, &["is-danger", "Down"]);
+    assert_eq!(core.snapshot().unwrap().apps[&AppId::parse("/shop/db").unwrap()].counts.healthy, 1);
+    let detail: AppDetail = json(&get(core.router(), "/ui/api/v1/app?id=/shop/db", &[]).await.body);
+    assert_eq!((detail.row.tally.healthy, detail.instances[0].healthy), (0, None));
 }
 
 #[tokio::test]
