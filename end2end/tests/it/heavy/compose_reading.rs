@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, ensure};
 use compose::{Disk, Input, Summary, translate};
-use end2end::comparison::compose_program;
+use end2end::clients;
 use model::content::Permissions;
 use serde_json::{Value, json};
 use tokio::process::Command;
@@ -120,7 +120,8 @@ async fn theirs(file: &str, variables: &str, program: &std::path::Path) -> Resul
 
 #[tokio::test]
 async fn generated_commands_variables_and_env_files_are_read_as_by_compose() -> Result<()> {
-    let (program, mut differences, mut accepted) = (compose_program().await?, Vec::new(), 0);
+    let program = clients::python_with("newest_compose").await?.with_file_name("docker-compose");
+    let (mut differences, mut accepted) = (Vec::new(), 0);
     for seed in 1..=CASES {
         for (service, variables) in [
             (
@@ -141,7 +142,10 @@ async fn generated_commands_variables_and_env_files_are_read_as_by_compose() -> 
             let (ours, theirs) =
                 (ours(&file, &variables), theirs(&file, &variables, &program).await?);
             accepted += u64::from(theirs.is_some());
-            if ours != theirs {
+            // On purpose, a `${` without its `}` is refused here, also in a default that Compose does not look at.
+            let value = service["environment"]["A"].as_str().unwrap_or_default();
+            let is_open = value.matches("${").count() > value.matches('}').count();
+            if ours != theirs && !(is_open && ours.is_none()) {
                 differences.push(format!(
                     "{service} {variables:?}: {} here, but {}",
                     json!(ours),

@@ -1,6 +1,6 @@
 //! Splits a line into words as Compose does, which is not quite as a shell would.
 //!
-//! Source: mattn/go-shellwords 1.0.12: shellwords.go.
+//! Source: mattn/go-shellwords: shellwords.go, as Compose 5.5.1 uses it.
 
 /// The words, and the rest of the line from the first sign of the shell on. `None` if a quote is not closed.
 pub(crate) fn split(line: &str) -> Option<(Vec<String>, &str)> {
@@ -11,7 +11,11 @@ pub(crate) fn split(line: &str) -> Option<(Vec<String>, &str)> {
     while let Some((at, c)) = all.next() {
         let is_bare = quote.is_none() && !is_in_backticks && !is_in_brackets;
         match c {
-            '\\' if quote != Some('\'') => word.get_or_insert_default().push(all.next()?.1),
+            '\\' if quote != Some('\'') => word.get_or_insert_default().push(match all.next()?.1 {
+                'n' => '\n',
+                't' => '\t',
+                other => other,
+            }),
             ' ' | '\t' | '\r' | '\n' if is_bare => words.extend(word.take()),
             ';' | '&' | '|' | '<' | '>' if is_bare => {
                 // The number of a stream belongs to its redirection.
@@ -50,6 +54,7 @@ mod tests {
             ("a 2>&1", &["a"], ">&1"),
             ("sh -c 'a && b' '' #1", &["sh", "-c", "a && b", "", "#1"], ""),
             (r#"a "b\"\c" 'd\e' f\ \;"#, &["a", "b\"c", r"d\e", "f ;"], ""),
+            (r#"a\tb "c\nd" 'e\nf' \r"#, &["a\tb", "c\nd", r"e\nf", "r"], ""),
             ("a $(b | 'c') `d e`;f", &["a", "$(b | 'c')", "`d e`"], ";f"),
         ] {
             let (found, left) = split(line).unwrap();
