@@ -1,8 +1,9 @@
 //! A proxy between agents and the Docker Engine that can simulate faults.
 //!
-//! It forwards bytes from its own Unix socket to the engine's. It can simulate three faults:
+//! It forwards bytes from its own Unix socket to the engine's. It can simulate four faults:
 //! * Stop forwarding (`stall`).
 //! * Break all connections and refuse new ones (`cut`).
+//! * Fail every pull, as an engine does that wants TLS from a registry on loopback (`insist_on_tls`).
 //! * Hold back a single call, so that a test can kill the agent at exactly that moment. The call is held either before
 //!   the engine receives it or after the engine has answered.
 
@@ -36,6 +37,8 @@ enum Mode {
     Open,
     Stalled,
     Cut,
+    /// Open, but for pulls.
+    WantsTls,
 }
 
 /// The point at which the proxy pauses an intercepted API call.
@@ -131,6 +134,11 @@ impl EngineProxy {
         self.mode.send_replace(Mode::Cut);
     }
 
+    /// Answers every pull as Docker does from 29.10 on, if `insecure-registries` is set.
+    pub fn insist_on_tls(&self) {
+        self.mode.send_replace(Mode::WantsTls);
+    }
+
     /// Resumes forwarding.
     pub fn resume(&self) {
         self.mode.send_replace(Mode::Open);
@@ -178,6 +186,12 @@ async fn connection(
         _ = mode.wait_for(|mode| *mode == Mode::Cut) => return Ok(()),
     };
     let line = String::from_utf8_lossy(&request).lines().next().unwrap_or_default().to_owned();
+    if *mode.borrow() == Mode::WantsTls && line.contains("/images/create") {
+        let body = r#"{"message":"http: server gave HTTP response to HTTPS client"}"#;
+        let head =
+            format!("HTTP/1.1 500 Internal Server Error\r\nContent-Length: {}\r\n\r\n", body.len());
+        return Ok(to_agent.write_all((head + body).as_bytes()).await?);
+    }
     let rule = take_matching_rule(&rules, &line);
     if let Some(Rule { point: HoldPoint::BeforeEngine, reached, hang_up, release, .. }) = rule {
         let _ = reached.send(line);
@@ -273,7 +287,7 @@ async fn forward(
 async fn wait_until_open(mode: &watch::Receiver<Mode>) -> Result<()> {
     let mut mode = mode.clone();
     let mode = *mode.wait_for(|mode| *mode != Mode::Stalled).await?;
-    ensure!(mode == Mode::Open, "the test has cut the connection");
+    ensure!(mode != Mode::Cut, "the test has cut the connection");
     Ok(())
 }
 

@@ -13,6 +13,8 @@ use end2end::{
 };
 
 use super::*;
+use crate::additions::succeeds;
+use crate::command_line::shell::Shell;
 
 async fn cluster_behind(proxy: &EngineProxy) -> Result<Cluster> {
     Cluster::start_with(1, &[&format!("--docker_socket={}", proxy.socket().display())]).await
@@ -54,6 +56,22 @@ async fn an_engine_outage_is_reported_clearly_and_loses_no_task() -> Result<()> 
         Ok(())
     })
     .await
+}
+
+#[tokio::test]
+async fn an_engine_that_distrusts_loopback_still_gets_an_image_of_the_store() -> Result<()> {
+    let proxy = EngineProxy::start()?;
+    proxy.insist_on_tls();
+    let cluster = cluster_behind(&proxy).await?;
+    let service = "build: app, network_mode: none, command: sleep 999, stop_signal: SIGKILL";
+    let line = format!(
+        "mkdir app; echo loaded > app/word; printf 'FROM busybox\\nCOPY word /\\n' > app/Dockerfile
+         echo 'services: {{web: {{{service}}}}}' > compose.yaml; ekiden deploy -p distrusted
+         ekiden app restart /distrusted/web; ekiden exec /distrusted/web cat /word"
+    );
+    let printed = succeeds(&Shell::new(&cluster)?, &line).await?;
+    ensure!(printed.ends_with("loaded\n"), "{printed}");
+    Ok(())
 }
 
 #[tokio::test]

@@ -43,7 +43,7 @@ async fn apps_reach_each_other_after_an_upgrade_of_docker_and_a_closed_port_is_n
     Ok(())
 }
 
-/// From Docker 29.10 on, any entry of `insecure-registries` makes an engine insist on TLS for loopback.
+/// If the engine is 29.10 or newer, the entry of `insecure-registries` also makes it insist on TLS for loopback.
 async fn with_containerds_store(engine: &mut PrivateEngine) -> Result<()> {
     let newest = clients::python_with("newest").await?.with_file_name("");
     engine.configure(&json!({"features": {"containerd-snapshotter": true}, "insecure-registries": ["192.0.2.99:5000"]}))?;
@@ -80,13 +80,6 @@ async fn an_image_that_was_built_by_hand_reaches_every_agent_from_either_store()
                 "with containerd: {has_containerd}: {read}"
             );
         }
-        // A pulled image has its digest in its name, and a loaded one has it as its tag.
-        let used =
-            shop.agents[1].1.engine.docker(&["ps", "--no-trunc", "--format={{.Image}}"]).await?;
-        ensure!(
-            used.contains("@sha256:") != has_containerd,
-            "with containerd: {has_containerd}: {used}"
-        );
     }
     Ok(())
 }
