@@ -7,11 +7,13 @@
 use tracing_subscriber::filter::LevelFilter;
 
 /// Each module with the name of its logger. A module's submodules are named after it.
-const LOGGERS: [(&str, &str); 38] = [
+const LOGGERS: [(&str, &str); 44] = [
     ("agent_service", "ekiden::agent"),
     ("cli", "ekiden::cli"),
     ("console", "ekiden::console"),
     ("content_core", "marathon_core::marathon"),
+    ("content_core::content::reports", "marathon_core::marathon::content::agents"),
+    ("content_core::snapshot", "marathon_core::marathon::content::placing"),
     ("content_store", "ekiden::agent::content"),
     ("dns", "ekiden::dns"),
     ("driver", "ekiden::driver"),
@@ -34,6 +36,9 @@ const LOGGERS: [(&str, &str); 38] = [
     ("net", "ekiden"),
     ("net::detector", "ekiden::agent::link::detector"),
     ("network_core", "marathon_core::marathon"),
+    ("network_core::network::addresses", "marathon_core::marathon::network"),
+    ("network_core::network::auto_encryption", "marathon_core::marathon::network::switching"),
+    ("network_core::network::membership", "marathon_core::marathon::network::agents"),
     ("observe", "ekiden::console"),
     ("observe::alerts", "ekiden::alerts"),
     ("observe::history", "ekiden::history"),
@@ -41,6 +46,7 @@ const LOGGERS: [(&str, &str); 38] = [
     ("volumes_core::volumes", "marathon_core::marathon::residences"),
     ("volumes_core::volumes::copying", "marathon_core::marathon::copying"),
     ("volumes_core::volumes::lifecycle", "marathon_core::marathon::residences"),
+    ("volumes_core::volumes::store", "marathon_core::marathon::copying"),
     ("web", "ekiden::web"),
     ("web::audit", "ekiden::audit"),
     ("web::auth", "ekiden::auth"),
@@ -106,6 +112,7 @@ mod tests {
             ("program", "ekiden"),
             ("marathon_core::apps::deployments", "marathon_core::marathon::deployments"),
             ("marathon_core::apps::deployments::stages", "marathon_core::marathon::stages"),
+            ("network_core::network::membership", "marathon_core::marathon::network::agents"),
             ("webpki", "webpki"),
             ("marathon_core::rollout", "marathon_core::rollout"),
         ] {
